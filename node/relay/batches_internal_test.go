@@ -1,6 +1,6 @@
 //go:build !race
 
-// These tests take long, and would show the race detector nothing that the others don't.
+// These tests are slow, and give the race detector no coverage that the other tests don't.
 
 package relay
 
@@ -24,7 +24,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// expectAllPairs wants a price of each of a relay's pairs in the contract.
+// expectAllPairs checks that the contract has a price for each of the relay's pairs.
 func (r *running) expectAllPairs() {
 	r.world.t.Helper()
 	for _, pair := range r.Pairs {
@@ -34,8 +34,8 @@ func (r *running) expectAllPairs() {
 	}
 }
 
-// More prices than a transaction has room for go in several, and the time for that is allowed.
-func TestMorePairsThanFit(t *testing.T) {
+// Prices that don't fit in one transaction are split across several, and the relay stays ready meanwhile.
+func TestThousandPairsAreSplitIntoBatches(t *testing.T) {
 	t.Parallel()
 	const manyPairs = 1000 // the documented limit
 	with(t, newContract, func(w *world) {
@@ -48,73 +48,75 @@ func TestMorePairsThanFit(t *testing.T) {
 		r.expectNoWarning()
 		last := w.latest(r.Pairs[manyPairs-1])
 		if w.paid() != 2*manyPairs/sender.MaxPrices || last != fmt.Sprintf("%d.00", 6000+manyPairs-1) {
-			w.t.Errorf("%d transactions, and the last pair has %s", w.paid(), last)
+			w.t.Errorf("got %d transactions and a last price of %s, want %d and %d.00",
+				w.paid(), last, 2*manyPairs/sender.MaxPrices, 6000+manyPairs-1)
 		}
 	})
 }
 
-// Each ceiling has room for some of 70 first prices. All prices move all the time, and none starves.
-func TestCeilingsShrinkBatch(t *testing.T) {
+// Each limit allows only some of the 70 initial prices in one transaction. All prices keep moving, and no pair may
+// starve.
+func TestChainAndRPCLimitsShrinkBatch(t *testing.T) {
 	t.Parallel()
-	longerThan := func(bytes int, bad weather) weather {
-		return on(sendMethod, func(c *call) answer {
+	longerThan := func(bytes int, fault rpcHandler) rpcHandler {
+		return on(sendMethod, func(c *call) rpcResponse {
 			if len(c.tx().Data()) > bytes {
-				return bad(c)
+				return fault(c)
 			}
 			return c.pass()
 		})
 	}
-	usual := func(*node.Config, *ethconfig.Config) {}
+	defaults := func(*node.Config, *ethconfig.Config) {}
 	feeCap := func(_ *node.Config, chain *ethconfig.Config) { chain.RPCTxFeeCap = 0.02 }
-	highTip := on("eth_maxPriorityFeePerGas", func(*call) answer { return result("0x100000000") })
+	highTip := on("eth_maxPriorityFeePerGas", func(*call) rpcResponse { return result("0x100000000") })
 	for name, test := range map[string]struct {
 		chain   chainOption
-		weather weather
+		handler rpcHandler
 	}{
-		"gas of a block":     {simulated.WithBlockGasLimit(5_000_000), fine},
-		"gas of a call":      {simulated.WithCallGasLimit(5_000_000), fine},
-		"fee cap of the RPC": {feeCap, highTip},
-		"size":               {usual, longerThan(8000, refuse("oversized data"))},
-		"size for HTTP":      {usual, longerThan(8000, respond(http.StatusRequestEntityTooLarge, ""))},
-		"unknown words":      {usual, longerThan(8000, refuse("no"))},
+		"block gas limit":    {simulated.WithBlockGasLimit(5_000_000), passThrough},
+		"call gas limit":     {simulated.WithCallGasLimit(5_000_000), passThrough},
+		"RPC fee cap":        {feeCap, highTip},
+		"transaction size":   {defaults, longerThan(8000, reject("oversized data"))},
+		"HTTP body size":     {defaults, longerThan(8000, respond(http.StatusRequestEntityTooLarge, ""))},
+		"unrecognized error": {defaults, longerThan(8000, reject("no"))},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {
-				r := w.startIn(test.weather, pairs(70))
+				r := w.startWithRPC(test.handler, pairs(70))
 				for i := range 6 {
 					r.give(w.rows(3000+1000*i, r.Pairs)...)
 					w.wait(busyInterval)
 				}
 				r.expectAllPairs()
 				if r.log.count(`msg="transaction sent" pair=COIN0000-USD price=3000 prices=70`) > 0 {
-					w.t.Error("the ceiling has room for all")
+					w.t.Error("all 70 prices were sent in one transaction, want the limit to force a smaller batch")
 				}
 			}, test.chain)
 		})
 	}
 }
 
-// The coins suffice for some prices, and those arrive.
-func TestCoinsShrinkBatch(t *testing.T) {
+// The balance or the daily limit covers only some of the prices, and those must still arrive.
+func TestLowFundsShrinkBatch(t *testing.T) {
 	t.Parallel()
-	for _, says := range []string{"fund the relay account", "GP_RELAYMAXSPEND"} {
-		t.Run(says, func(t *testing.T) {
+	for _, wantText := range []string{"fund the relay account", "GP_RELAYMAXSPEND"} {
+		t.Run(wantText, func(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {
-				little := new(big.Int).Mul(w.head().BaseFee, big.NewInt(600_000))
+				budget := new(big.Int).Mul(w.head().BaseFee, big.NewInt(600_000))
 				r := w.start(pairs(100), func(o *Options) {
-					if says == "GP_RELAYMAXSPEND" {
-						o.MaxSpend = little
+					if wantText == "GP_RELAYMAXSPEND" {
+						o.MaxSpend = budget
 						return
 					}
 					o.Key = keysOf(w.t, "e")[0]
-					w.transfer(common.Address(o.Key.Address()), little)
+					w.transfer(common.Address(o.Key.Address()), budget)
 				})
 				r.give(w.rows(3000, r.Pairs)...)
 				w.wait(2 * settle)
 				if w.latest(r.Pairs[0]) == "none" {
-					w.t.Errorf("nothing arrived:\n%s", r.log)
+					w.t.Errorf("%s has no price, want a partial batch to deliver it:\n%s", r.Pairs[0], r.log)
 				}
 			})
 		})
@@ -132,8 +134,9 @@ func (w *world) transfer(to common.Address, wei *big.Int) {
 	w.wait(2 * time.Second)
 }
 
-// The relay whose turn it is needs many blocks for many batches. The others don't pay for the same ones.
-func TestRelaysShareManyBatches(t *testing.T) {
+// The relay whose turn it is needs several blocks to send all batches. The others must not pay for the same
+// batches meanwhile.
+func TestRelaysPayForEachBatchOnce(t *testing.T) {
 	t.Parallel()
 	for name, alive := range map[string][]int{"all": {0, 1, 2}, "the first is dead": {1, 2}} {
 		t.Run(name, func(t *testing.T) {
@@ -156,7 +159,7 @@ func TestRelaysShareManyBatches(t *testing.T) {
 				w.wait((batches + 4) * busyInterval)
 				relays[0].expectReady("after all batches")
 				if w.paid() != batches {
-					w.t.Errorf("%d transactions for %d batches", w.paid(), batches)
+					w.t.Errorf("mined transactions = %d, want %d", w.paid(), batches)
 				}
 			})
 		})

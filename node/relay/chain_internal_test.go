@@ -9,30 +9,30 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient"
 )
 
-// customChain has all methods of go-ethereum's client, but the relay can't know that it is safe for
-// concurrent use.
+// customChain has all methods of go-ethereum's client, but the relay can't assume that it is safe for concurrent
+// use.
 type customChain struct{ *ethclient.Client }
 
-// Calls of a custom Chain never overlap, whether they come from a poll or from a node's follower.
+// Calls to a custom Chain must never overlap, whether they come from a poll or from a node's follower.
 func TestCustomChainGetsOneCallAtATime(t *testing.T) {
 	t.Parallel()
 	withEachContract(t, func(w *world) {
 		var running, overlaps atomic.Int32
-		countOverlaps := func(c *call) answer {
+		countOverlaps := func(c *call) rpcResponse {
 			if running.Add(1) > 1 {
 				overlaps.Add(1)
 			}
 			defer running.Add(-1)
 			return slow(50 * time.Millisecond)(c)
 		}
-		r := w.startIn(countOverlaps, pairs(5), func(o *Options) {
+		r := w.startWithRPC(countOverlaps, pairs(5), func(o *Options) {
 			client, _ := o.Chain.(*ethclient.Client)
 			o.Chain = customChain{client}
 		})
 		w.wait(time.Second)
 		r.give(w.rows(3000, r.Pairs)...)
 		w.wait(time.Second)
-		// A price without a quorum makes a follower read the contract's settings, also during polls.
+		// A price without a quorum makes the follower read the contract's settings, even during a poll.
 		invalid := signedBy(w.t, w.rows(4000, r.Pairs)[0], "abe")
 		for began := time.Now(); time.Since(began) < 2*settle; {
 			if r.receive(w.t.Context(), "node", invalid) == nil {
@@ -42,19 +42,19 @@ func TestCustomChainGetsOneCallAtATime(t *testing.T) {
 		}
 		r.expectReady("after the first prices")
 		if overlaps.Load() > 0 {
-			w.t.Errorf("%d calls began while another one ran", overlaps.Load())
+			w.t.Errorf("overlapping calls = %d, want 0", overlaps.Load())
 		}
 		if len(r.rpc.received("eth_getTransactionReceipt")) == 0 {
-			w.t.Error("the chain's TransactionReceipt was not used")
+			w.t.Error("got no eth_getTransactionReceipt call, want the custom Chain's TransactionReceipt to be used")
 		}
 	})
 }
 
-// With one call for each pair and one call at a time, a poll takes longer than pollTimeout. It must still finish.
-func TestCustomChainWithManyPairs(t *testing.T) {
+// With one call per pair and one call at a time, a poll takes longer than pollTimeout. It must still finish.
+func TestSlowPollOfCustomChainFinishes(t *testing.T) {
 	t.Parallel()
 	with(t, firstRelease, func(w *world) {
-		r := w.startIn(slow(800*time.Millisecond), pairs(80), func(o *Options) {
+		r := w.startWithRPC(slow(800*time.Millisecond), pairs(80), func(o *Options) {
 			client, _ := o.Chain.(*ethclient.Client)
 			o.Chain = customChain{client}
 		})
@@ -68,8 +68,8 @@ func TestCustomChainWithManyPairs(t *testing.T) {
 	})
 }
 
-// A call that waits for its turn behind a hanging call ends with its context.
-func TestWaitForCustomChainEnds(t *testing.T) {
+// A call that is queued behind a hanging call must return when its context ends.
+func TestQueuedCustomChainCallHonorsContext(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.start(withoutReceipts)
@@ -79,7 +79,7 @@ func TestWaitForCustomChainEnds(t *testing.T) {
 		defer cancel()
 		began := time.Now()
 		if _, err := r.contract.Owner(ctx); err == nil || time.Since(began) > time.Second {
-			w.t.Errorf("after %s: %v", time.Since(began), err)
+			w.t.Errorf("Owner returned %v after %s, want an error within 1s", err, time.Since(began))
 		}
 	})
 }

@@ -1,6 +1,6 @@
 //go:build !race
 
-// These tests take long, and would show the race detector nothing that the others don't.
+// These tests are slow, and give the race detector no coverage that the other tests don't.
 
 package relay
 
@@ -14,10 +14,10 @@ import (
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 )
 
-// termLength is longer than the contract's maxAge, and than the time in which all quorums sign their prices.
+// termLength exceeds both the contract's maxAge and the time that countLost takes.
 const termLength = 4 * time.Minute
 
-// subsets returns each choice of so many letters.
+// subsets returns all combinations of size letters.
 func subsets(letters string, size int) (all []string) {
 	if size == 0 {
 		return []string{""}
@@ -30,28 +30,28 @@ func subsets(letters string, size int) (all []string) {
 	return all
 }
 
-// countLost lets each possible quorum of a term sign a price, and returns how many did not arrive. If the
-// relay refuses a price, the contract must refuse it too.
+// countLost has every possible quorum of a term sign a price, and returns how many prices didn't reach the
+// contract. Any price that the relay rejects must be one that the contract rejects too.
 func (r *running) countLost(term string) (lost int) {
 	w := r.world
 	w.t.Helper()
 	for _, signers := range subsets(term[1:], parseTerm(w.t, term).Quorum) {
 		usd := strconv.FormatInt(3000+time.Now().Unix()%86400, 10)
 		row := w.rowAt(time.Now(), usd, signers)
-		refused := r.receive(w.t.Context(), "node", row)
+		rejected := r.receive(w.t.Context(), "node", row)
 		w.wait(2 * busyInterval)
 		if w.latest("ETH-USD") != usd+".00" {
 			lost++
 		}
-		if refused != nil && w.takes(row) {
-			w.t.Errorf("the contract takes what the relay refuses: %v", refused)
+		if rejected != nil && w.accepts(row) {
+			w.t.Errorf("the relay rejected a price that the contract accepts: %v", rejected)
 		}
 	}
 	return lost
 }
 
-// takes reports whether the contract takes a row with any choice of its signatures.
-func (w *world) takes(row consensus.Row) bool {
+// accepts reports whether the contract accepts a row with some subset of its signatures.
+func (w *world) accepts(row consensus.Row) bool {
 	all := row.SignData
 	for choice := range 1 << len(all) {
 		row.SignData = nil
@@ -69,9 +69,10 @@ func (w *world) takes(row consensus.Row) bool {
 	return false
 }
 
-// TestChangeOrders runs the orders for a contract of the first release. A step is the network's term, a
-// slash and the contract's. In each step every possible quorum signs a price.
-func TestChangeOrders(t *testing.T) {
+// The first release's contract can't schedule a change, so the order of the steps decides whether prices are lost.
+// A step is written as the network's term, a slash, and the contract's term. In each step, every possible quorum
+// signs a price.
+func TestFirstReleaseChangeOrderDecidesLostPrices(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		steps string
@@ -105,7 +106,7 @@ func TestChangeOrders(t *testing.T) {
 					w.skip(termLength)
 				}
 				if lost != test.lost {
-					w.t.Errorf("%d prices are lost, want %d", lost, test.lost)
+					w.t.Errorf("lost prices = %d, want %d", lost, test.lost)
 				}
 			})
 		})
@@ -113,17 +114,17 @@ func TestChangeOrders(t *testing.T) {
 }
 
 // A scheduled change loses no price, even if it is mined after the relay's last poll.
-func TestScheduledChange(t *testing.T) {
+func TestScheduledChangeLosesNoPrice(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		before, after string
 		notice        time.Duration
 	}{
-		"add":                   {"3abcd", "4abcde", 2 * idleInterval},
-		"remove":                {"4abcde", "3bcde", 2 * idleInterval},
-		"replace at one date":   {"3abcd", "3bcde", 2 * idleInterval},
-		"replace at short call": {"3abcd", "3bcde", 2 * time.Second},
-		"lower at short call":   {"4abcd", "3abcd", 2 * time.Second},
+		"add":                     {"3abcd", "4abcde", 2 * idleInterval},
+		"remove":                  {"4abcde", "3bcde", 2 * idleInterval},
+		"replace at one date":     {"3abcd", "3bcde", 2 * idleInterval},
+		"replace at short notice": {"3abcd", "3bcde", 2 * time.Second},
+		"lower at short notice":   {"4abcd", "3abcd", 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -143,12 +144,12 @@ func TestScheduledChange(t *testing.T) {
 					schedule()
 				}
 				w.wait(time.Until(date))
-				// The first price after the date is of a quorum that the earlier term does not have.
+				// The first price after the date is signed by a quorum that the earlier term would reject.
 				r.give(w.rowAt(date, "77", test.after[len(test.after)-parseTerm(w.t, test.after).Quorum:]))
 				w.wait(2 * busyInterval)
 				lost += r.countLost(test.after)
 				if lost > 0 || r.log.count("price=77 ") != 1 {
-					w.t.Errorf("%d prices are lost:\n%s", lost, r.log)
+					w.t.Errorf("lost prices = %d, want 0, and the price 77 logged once:\n%s", lost, r.log)
 				}
 			})
 		})

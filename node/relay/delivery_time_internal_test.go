@@ -12,7 +12,7 @@ import (
 )
 
 // docs/guides/relay.md quotes some of these cases.
-func TestDeliveryTime(t *testing.T) {
+func TestDeliveryTimeScalesWithChainAndLoad(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		block, lag, read int // seconds
@@ -42,7 +42,7 @@ func TestDeliveryTime(t *testing.T) {
 			r.timing.record(head, began, began.Add(time.Duration(test.read)*time.Second))
 		}
 		if got := r.deliveryTime(); got != time.Duration(test.want)*time.Second {
-			t.Errorf("%+v: %s", test, got)
+			t.Errorf("%+v: deliveryTime = %s, want %ds", test, got, test.want)
 		}
 	}
 }

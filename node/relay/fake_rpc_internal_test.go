@@ -35,8 +35,8 @@ type call struct {
 	backend *backend
 }
 
-// answer is a JSON-RPC response or, with a status, any response of HTTP.
-type answer struct {
+// rpcResponse is a JSON-RPC response or, if status is set, a raw HTTP response.
+type rpcResponse struct {
 	Result json.RawMessage `json:"result,omitempty"`
 	Error  *rpcError       `json:"error,omitempty"`
 
@@ -50,17 +50,17 @@ type rpcError struct {
 	Data    any    `json:"data,omitempty"`
 }
 
-// pass returns the chain's answer.
-func (c *call) pass() answer {
+// pass forwards the call and returns the chain's response.
+func (c *call) pass() rpcResponse {
 	params := make([]any, len(c.Params))
 	for i, param := range c.Params {
 		params[i] = param
 	}
-	var a answer
+	var a rpcResponse
 	var err error
 	c.backend.outside(func() { err = c.backend.raw.Call(&a.Result, c.Method, params...) })
-	if refused, ok := errors.AsType[rpc.Error](err); ok {
-		a.Error = &rpcError{Code: refused.ErrorCode(), Message: refused.Error()}
+	if rejected, ok := errors.AsType[rpc.Error](err); ok {
+		a.Error = &rpcError{Code: rejected.ErrorCode(), Message: rejected.Error()}
 	}
 	if detailed, ok := errors.AsType[rpc.DataError](err); ok {
 		a.Error.Data = detailed.ErrorData()
@@ -78,54 +78,54 @@ func (c *call) tx() *types.Transaction {
 	return tx
 }
 
-func result(value any) answer {
+func result(value any) rpcResponse {
 	encoded, _ := json.Marshal(value)
-	return answer{Result: encoded}
+	return rpcResponse{Result: encoded}
 }
 
-// weather is how an RPC treats calls.
-type weather func(*call) answer
+// rpcHandler decides how the fake RPC responds to a call.
+type rpcHandler func(*call) rpcResponse
 
-func fine(c *call) answer { return c.pass() }
+func passThrough(c *call) rpcResponse { return c.pass() }
 
-// on has a weather for one method, and passes all others.
-func on(method string, bad weather) weather {
-	return func(c *call) answer {
+// on applies a fault to one method, and forwards all other calls.
+func on(method string, fault rpcHandler) rpcHandler {
+	return func(c *call) rpcResponse {
 		if c.Method == method {
-			return bad(c)
+			return fault(c)
 		}
 		return c.pass()
 	}
 }
 
-func refuse(message string) weather {
-	return func(*call) answer { return answer{Error: &rpcError{Code: -32000, Message: message}} }
+func reject(message string) rpcHandler {
+	return func(*call) rpcResponse { return rpcResponse{Error: &rpcError{Code: -32000, Message: message}} }
 }
 
-func respond(status int, body string) weather {
-	return func(*call) answer { return answer{status: status, body: body} }
+func respond(status int, body string) rpcHandler {
+	return func(*call) rpcResponse { return rpcResponse{status: status, body: body} }
 }
 
-// lose takes a transaction, and does not pass it on.
-func lose(c *call) answer { return result(c.tx().Hash()) }
+// lose acknowledges a transaction without forwarding it.
+func lose(c *call) rpcResponse { return result(c.tx().Hash()) }
 
-func slow(d time.Duration) weather {
-	return func(c *call) answer {
+func slow(d time.Duration) rpcHandler {
+	return func(c *call) rpcResponse {
 		global.Wait(c.ctx, d)
 		return c.pass()
 	}
 }
 
-// fakeRPC stands between a client and the chain. It takes no batches of calls, as many providers don't.
+// fakeRPC is a proxy between a client and the chain. Like many providers, it doesn't support batch requests.
 type fakeRPC struct {
 	world *world
 
 	mu      sync.Mutex
-	weather weather
+	handler rpcHandler
 	calls   []*call
 }
 
-func (w *world) newRPC() *fakeRPC { return &fakeRPC{world: w, weather: fine} }
+func (w *world) newRPC() *fakeRPC { return &fakeRPC{world: w, handler: passThrough} }
 
 func (f *fakeRPC) dial() *ethclient.Client {
 	throughFake := rpc.WithHTTPClient(&http.Client{Transport: f})
@@ -134,20 +134,20 @@ func (f *fakeRPC) dial() *ethclient.Client {
 	return ethclient.NewClient(connection)
 }
 
-func (f *fakeRPC) set(w weather) {
+func (f *fakeRPC) set(h rpcHandler) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.weather = w
+	f.handler = h
 }
 
-// received returns the calls of a method so far.
+// received returns the calls to a method so far.
 func (f *fakeRPC) received(method string) []*call {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(f.calls), func(c *call) bool { return c.Method != method })
 }
 
-// sent returns all transactions so far, also those that were refused.
+// sent returns all transactions so far, including rejected ones.
 func (f *fakeRPC) sent() (all []*types.Transaction) {
 	for _, c := range f.received(sendMethod) {
 		all = append(all, c.tx())
@@ -162,9 +162,9 @@ func (f *fakeRPC) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	f.mu.Lock()
 	f.calls = append(f.calls, c)
-	treat := f.weather
+	handle := f.handler
 	f.mu.Unlock()
-	a := treat(c)
+	a := handle(c)
 	if err := c.ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -175,7 +175,7 @@ func (f *fakeRPC) RoundTrip(request *http.Request) (*http.Response, error) {
 		return response.Result(), nil
 	}
 	err := json.NewEncoder(response).Encode(struct {
-		answer
+		rpcResponse
 		ID json.RawMessage `json:"id"`
 	}{a, c.ID})
 	return response.Result(), err

@@ -12,8 +12,8 @@ import (
 )
 
 // withReceiptFields adds fields to every receipt.
-func withReceiptFields(fields map[string]any) weather {
-	return on("eth_getTransactionReceipt", func(c *call) answer {
+func withReceiptFields(fields map[string]any) rpcHandler {
+	return on("eth_getTransactionReceipt", func(c *call) rpcResponse {
 		var receipt map[string]any
 		if _ = json.Unmarshal(c.pass().Result, &receipt); receipt != nil {
 			maps.Copy(receipt, fields)
@@ -50,7 +50,7 @@ func TestSpendingIncludesOperatorFee(t *testing.T) {
 			with(t, newContract, func(w *world) {
 				fields := map[string]any{"gasUsed": "0x186a0", "effectiveGasPrice": "0x0"}
 				maps.Copy(fields, test.fields)
-				r := w.startIn(withReceiptFields(fields))
+				r := w.startWithRPC(withReceiptFields(fields))
 				w.deliver("3000", r)
 				if got := math.Round(r.gauge("spent") * 1e18); got != test.want {
 					w.t.Errorf("receipt with %v: got %.0f wei, want %.0f", test.fields, got, test.want)
@@ -61,8 +61,8 @@ func TestSpendingIncludesOperatorFee(t *testing.T) {
 }
 
 // chargingGasLimit imitates Monad, whose receipts report the whole gas limit as used.
-func chargingGasLimit(other weather) weather {
-	return func(c *call) answer {
+func chargingGasLimit(other rpcHandler) rpcHandler {
+	return func(c *call) rpcResponse {
 		if c.Method != "eth_getTransactionReceipt" {
 			return other(c)
 		}
@@ -78,7 +78,7 @@ func chargingGasLimit(other weather) weather {
 func TestLostRaceIsNotOutOfGasWhenGasLimitIsCharged(t *testing.T) {
 	t.Parallel()
 	withEachContract(t, func(w *world) {
-		late := w.startIn(chargingGasLimit(on(sendMethod, slow(2*time.Second))))
+		late := w.startWithRPC(chargingGasLimit(on(sendMethod, slow(2*time.Second))))
 		w.deliver("3000", late, w.start(w.secondPayer))
 		w.expect("after both", "3000.00", 2)
 		if got := late.log.count(`reason="rejected by the contract: NothingNew"`); got != 1 {
@@ -89,21 +89,21 @@ func TestLostRaceIsNotOutOfGasWhenGasLimitIsCharged(t *testing.T) {
 
 func TestOutOfGasRaisesMargin(t *testing.T) {
 	t.Parallel()
-	withoutReplay := func(c *call) answer {
+	withoutReplay := func(c *call) rpcResponse {
 		var message struct{ From common.Address }
 		if c.Method == "eth_call" && json.Unmarshal(c.Params[0], &message) == nil && message.From != (common.Address{}) {
-			return refuse("header not found")(c)
+			return reject("header not found")(c)
 		}
 		return estimateTimes(70)(c)
 	}
-	for name, rpc := range map[string]weather{
+	for name, rpc := range map[string]rpcHandler{
 		"gas limit is charged": chargingGasLimit(estimateTimes(70)),
 		"replay fails":         withoutReplay,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {
-				r := w.startIn(rpc)
+				r := w.startWithRPC(rpc)
 				w.deliver("3000", r)
 				w.expect("with a low estimate", "3000.00", 2)
 				if got := r.log.count(`reason="out of gas"`); got != 1 {
@@ -118,7 +118,7 @@ func TestOutOfGasRaisesMargin(t *testing.T) {
 func TestGasMarginReturnsToInitialValue(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
-		r := w.startIn(chargingGasLimit(estimateTimes(70)))
+		r := w.startWithRPC(chargingGasLimit(estimateTimes(70)))
 		w.deliver("3000", r)
 		w.expect("with a low estimate", "3000.00", 2)
 		r.rpc.set(chargingGasLimit(on("eth_estimateGas", returning("0x30d40"))))
@@ -137,7 +137,7 @@ func TestGasMarginReturnsToInitialValue(t *testing.T) {
 func TestPersistentlyLowEstimatesRarelyRevert(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
-		r := w.startIn(estimateTimes(70))
+		r := w.startWithRPC(estimateTimes(70))
 		for i := range 30 {
 			w.deliver(strconv.Itoa(3000+100*i), r)
 		}

@@ -26,7 +26,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// fakeNode serves prices as a node does: as its latest ones, and on its stream.
+// fakeNode serves prices like a node, both from its latest-price endpoint and on its stream.
 type fakeNode struct {
 	latest       []consensus.Row
 	streamed     []consensus.Row
@@ -67,12 +67,12 @@ func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, `{"status":404}`)
 }
 
-// followUntil lets a relay without a chain follow a node until a condition holds.
+// followUntil has a relay without a chain follow a node until done returns true.
 func followUntil(t *testing.T, node *fakeNode, pairs []price.Pair, done func(r *Relay, log string) bool) {
 	t.Helper()
 	server := httptest.NewServer(node)
 	defer server.Close()
-	log := new(logBook)
+	log := new(logBuffer)
 	r := New(Options{
 		Relay:   config.Relay{Pairs: pairs, AllPairs: true},
 		Log:     slog.New(slog.NewTextHandler(log, nil)),
@@ -87,12 +87,12 @@ func followUntil(t *testing.T, node *fakeNode, pairs []price.Pair, done func(r *
 	follower.Go(func() { r.follow(ctx, api.NewClient(server.URL)) })
 	for !done(r, log.String()) {
 		if !global.Wait(ctx, 10*time.Millisecond) {
-			t.Fatal(log)
+			t.Fatalf("the condition was not met within a minute:\n%s", log)
 		}
 	}
 }
 
-func holds(r *Relay, pair price.Pair) bool {
+func hasPrice(r *Relay, pair price.Pair) bool {
 	prices, _ := r.cache.Of(pair)
 	return len(prices) > 0
 }
@@ -103,7 +103,7 @@ func signedRow(t *testing.T, network string, pair price.Pair) consensus.Row {
 	return signedBy(t, certificate.Row(network, pair), "abc")
 }
 
-func TestFollowTakesLatestAndStreamed(t *testing.T) {
+func TestFollowReceivesLatestAndStreamedPrices(t *testing.T) {
 	t.Parallel()
 	node := &fakeNode{
 		latest:   []consensus.Row{signedRow(t, "test", "BTC-USD")},
@@ -112,29 +112,29 @@ func TestFollowTakesLatestAndStreamed(t *testing.T) {
 	followUntil(t, node, []price.Pair{"BTC-USD", "ETH-USD"}, func(r *Relay, log string) bool {
 		isOpen := r.checkNodes().Detail == "receiving prices from 1 node"
 		isOpen = isOpen && strings.Contains(log, "receiving prices from node")
-		return isOpen && holds(r, "BTC-USD") && holds(r, "ETH-USD")
+		return isOpen && hasPrice(r, "BTC-USD") && hasPrice(r, "ETH-USD")
 	})
 }
 
-// One price that does not hold, perhaps an old one of a former member, keeps no other one away.
-func TestFollowSaysWhatDoesNotHold(t *testing.T) {
+// An invalid price, such as an old one signed by a former member, must not block the other pairs.
+func TestFollowReportsInvalidPriceAndKeepsOthers(t *testing.T) {
 	t.Parallel()
 	node := &fakeNode{latest: []consensus.Row{signedRow(t, "other", "BTC-USD"), signedRow(t, "test", "ETH-USD")}}
 	followUntil(t, node, []price.Pair{"BTC-USD", "ETH-USD"}, func(r *Relay, log string) bool {
-		isSaid := strings.Contains(log, "cannot get prices from node") && strings.Contains(log, "the contract is for")
-		isSaid = isSaid && strings.HasPrefix(r.checkNodes().Detail, "not receiving prices from any node: ")
-		isSaid = isSaid && strings.Contains(r.checkNodes().Detail, "the contract is for")
-		return isSaid && r.streams.Load() == 0 && !holds(r, "BTC-USD") && holds(r, "ETH-USD")
+		isReported := strings.Contains(log, "cannot get prices from node") && strings.Contains(log, "the contract is for")
+		isReported = isReported && strings.HasPrefix(r.checkNodes().Detail, "not receiving prices from any node: ")
+		isReported = isReported && strings.Contains(r.checkNodes().Detail, "the contract is for")
+		return isReported && r.streams.Load() == 0 && !hasPrice(r, "BTC-USD") && hasPrice(r, "ETH-USD")
 	})
 }
 
-// One by one, 1,000 pairs of a distant node would take longer than a stream may be silent.
-func TestFollowAsksForManyPairsAtOnce(t *testing.T) {
+// Fetching 1,000 pairs one by one from a distant node would exceed the stream's idle timeout.
+func TestFollowFetchesPairsConcurrently(t *testing.T) {
 	t.Parallel()
-	var asked atomic.Int32
+	var requests atomic.Int32
 	enough := make(chan struct{})
 	node := &fakeNode{beforeLatest: func() {
-		if asked.Add(1) == maxFetches {
+		if requests.Add(1) == maxFetches {
 			close(enough)
 		}
 		select {
@@ -145,7 +145,7 @@ func TestFollowAsksForManyPairsAtOnce(t *testing.T) {
 	followUntil(t, node, storetest.Pairs(100), func(r *Relay, _ string) bool { return r.streams.Load() == 1 })
 }
 
-// In a quiet market, the next price of the other pair could be a day away.
+// In a quiet market, the other pair's next price could be a day away.
 func TestFollowNoticesAnotherPairBeforeItIsStreamed(t *testing.T) {
 	t.Parallel()
 	node := &fakeNode{latest: []consensus.Row{signedRow(t, "test", "ETH-USD"), signedRow(t, "test", "ACME-USD")}}

@@ -19,13 +19,13 @@ func TestHaltExcusesAnOldPriceOnlyWhileItIsReported(t *testing.T) {
 		r.stayReady(testMaxAge * time.Second)
 		r.expectChain(health.OK, "halted: ETH-USD")
 		if got := r.gauge("halted"); got != 1 {
-			t.Errorf("the gauge is %v during the halt, want 1", got)
+			t.Errorf("halted gauge = %v during the halt, want 1", got)
 		}
 
 		w.skip(maxDeliveryTime)
 		r.expectChain(health.Failing, "not sending new prices")
 		if got := r.gauge("halted"); got != 0 {
-			t.Errorf("the gauge is %v after the halt, want 0", got)
+			t.Errorf("halted gauge = %v after the halt, want 0", got)
 		}
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
-func TestRelayChoosesItsKey(t *testing.T) {
+func TestLoadKeyGeneratesOnlyIfNoneIsConfigured(t *testing.T) {
 	t.Parallel()
 	dir, keyFile := filepath.Join(t.TempDir(), "new"), filepath.Join(t.TempDir(), "key")
 	load := func(keyFile, passwordFile string) (signing.Key, error) {

@@ -12,24 +12,25 @@ import (
 
 func pairs(n int) func(*Options) { return func(o *Options) { o.Pairs = storetest.Pairs(n) } }
 
-func TestThousandPairsOnSlowRPC(t *testing.T) {
+func TestFirstPollOfThousandPairsIsFastOnSlowRPC(t *testing.T) {
 	t.Parallel()
 	withEachContract(t, func(w *world) {
 		began := time.Now()
-		r := w.startIn(slow(500*time.Millisecond), pairs(1000))
+		r := w.startWithRPC(slow(500*time.Millisecond), pairs(1000))
 		for r.snapshot().seen == nil && time.Since(began) < time.Minute {
 			w.wait(100 * time.Millisecond)
 		}
 		calls := len(r.rpc.received("eth_call"))
-		w.t.Logf("the start and the first poll take %s and %d calls of the contract", time.Since(began), calls)
+		w.t.Logf("startup and the first poll took %s and %d contract calls", time.Since(began), calls)
 		if time.Since(began) > 10*time.Second || !r.contract.FirstRelease && calls > 6 {
-			w.t.Error("that is too much")
+			w.t.Errorf("got %s and %d contract calls, want at most 10s and, except on the first release, 6 calls",
+				time.Since(began), calls)
 		}
 	})
 }
 
-// The gas cap of eth_call has no room for all pairs at once.
-func TestLookInParts(t *testing.T) {
+// Reading all pairs in one eth_call would exceed the RPC's gas cap.
+func TestPollSplitsReadsThatExceedGasCap(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.start(pairs(1000))
@@ -38,12 +39,13 @@ func TestLookInParts(t *testing.T) {
 		w.wait(settle)
 		seen := r.snapshot().seen
 		if len(seen) == 0 || seen[998].Price != nil || seen[999].Price == nil || w.paid() != 1 {
-			w.t.Errorf("%v\n%s", r.Ready(), r.log)
+			w.t.Errorf("want one transaction and a price seen for the last pair only; failing checks: %v\n%s",
+				r.Ready(), r.log)
 		}
-		if calls := r.rpc.received("eth_call"); !slices.ContainsFunc(calls, isRefused) {
-			w.t.Error("the gas cap has room for all")
+		if calls := r.rpc.received("eth_call"); !slices.ContainsFunc(calls, isRejected) {
+			w.t.Errorf("none of %d calls exceeded the gas cap, want at least one", len(calls))
 		}
 	}, simulated.WithCallGasLimit(4_000_000))
 }
 
-func isRefused(c *call) bool { return c.pass().Error != nil }
+func isRejected(c *call) bool { return c.pass().Error != nil }

@@ -34,16 +34,17 @@ func (r *running) signEvery5s(seconds int, each func(second int)) {
 	}
 }
 
-// Stolen keys keep storing $1. Neither new rounds nor intervals with the right price restart the clock.
+// An attacker with stolen keys keeps storing $1. Neither new rounds nor brief periods with the right price may
+// reset the deadline.
 func TestForgedPriceFailsReadiness(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		rpc   weather
-		age   time.Duration // of the forged round
+		rpc   rpcHandler
+		age   time.Duration // age of the forged round
 		every int           // seconds
 	}{
-		"in every block":           {fine, time.Second, 1},
-		"alternating with a relay": {fine, time.Second, 10},
+		"in every block":           {passThrough, time.Second, 1},
+		"alternating with a relay": {passThrough, time.Second, 10},
 		"behind the nodes' rounds": {on(sendMethod, lose), 9 * time.Second, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -56,10 +57,10 @@ func TestForgedPriceFailsReadiness(t *testing.T) {
 						w.store("1", test.age)
 					}
 					if second > 40 {
-						r.expectMissing("with forged prices", "differs from the nodes'")
+						r.expectNotReady("with forged prices", "differs from the nodes'")
 					}
 				})
-				r.rpc.set(fine)
+				r.rpc.set(passThrough)
 				r.signEvery5s(45, func(int) {})
 				r.expectReady("after the last forged price")
 			})
@@ -67,7 +68,7 @@ func TestForgedPriceFailsReadiness(t *testing.T) {
 	}
 }
 
-func TestForgedPriceSurvivesRestart(t *testing.T) {
+func TestForgedPriceFailsReadinessAfterRestart(t *testing.T) {
 	t.Parallel()
 	withEachContract(t, func(w *world) {
 		honest := w.row("3000")
@@ -82,7 +83,7 @@ func TestForgedPriceSurvivesRestart(t *testing.T) {
 			}
 			w.wait(time.Second)
 		}
-		r.expectMissing("after a restart", "% off", "differs from the nodes'")
+		r.expectNotReady("after a restart", "% off", "differs from the nodes'")
 	})
 }
 
@@ -114,7 +115,7 @@ func TestSignerChangesDoNotResetDeadline(t *testing.T) {
 			w.configure([]string{"3bcde", "3abcd"}[i%2])
 			w.wait(5 * time.Second)
 			if i >= 2 {
-				r.expectMissing("after a signer change", "dropped after a signer change")
+				r.expectNotReady("after a signer change", "dropped after a signer change")
 			}
 		}
 		w.deliver("3001", r)
@@ -122,7 +123,7 @@ func TestSignerChangesDoNotResetDeadline(t *testing.T) {
 	})
 }
 
-func TestChainClockAhead(t *testing.T) {
+func TestFastChainClockIsNotBlamedOnNodes(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		ahead time.Duration
@@ -139,7 +140,7 @@ func TestChainClockAhead(t *testing.T) {
 				for range 9 {
 					w.deliver(test.usd, r)
 				}
-				r.expectMissing("with the clock ahead", "the chain's clock is", "ahead")
+				r.expectNotReady("with the clock ahead", "the chain's clock is", "ahead")
 				if strings.Contains(r.log.String(), "the nodes") {
 					w.t.Errorf("the log blames the nodes:\n%s", r.log)
 				}
@@ -149,7 +150,7 @@ func TestChainClockAhead(t *testing.T) {
 }
 
 // In a volatile market, another relay's faster node keeps the contract ahead of this relay's prices.
-func TestSlowerNodeIsNoDispute(t *testing.T) {
+func TestSlowerNodeDoesNotFailReadiness(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		both := func(o *Options) { o.Others = []signing.Address{w.payers[0].Address(), w.payers[1].Address()} }

@@ -19,7 +19,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-func TestThresholdAndHeartbeat(t *testing.T) {
+func TestRelayPushesOnThresholdOrHeartbeat(t *testing.T) {
 	t.Parallel()
 	withEachContract(t, func(w *world) {
 		r := w.startReady()
@@ -38,13 +38,13 @@ func TestThresholdAndHeartbeat(t *testing.T) {
 		w.expect("the heartbeat", "3000.00", 4)
 		r.expectNoWarning()
 		if got := r.gauge("round_seconds"); got != float64(pushed.Add(time.Hour).Unix()) {
-			w.t.Errorf("the metric has round %f", got)
+			w.t.Errorf("round_seconds gauge = %.0f, want %d", got, pushed.Add(time.Hour).Unix())
 		}
 	})
 }
 
-// Three relays, of which one is dead, push each price once, and stay ready.
-func TestTurns(t *testing.T) {
+// One of three relays is dead. The other two must push each price exactly once, without warnings.
+func TestRelaysTakeTurnsAndSkipDeadRelay(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		others := func(o *Options) { o.Others = forge.Addresses(w.payers) }
@@ -59,7 +59,7 @@ func TestTurns(t *testing.T) {
 		for _, r := range []*running{one, two} {
 			r.expectNoWarning()
 			if len(r.rpc.sent()) == 0 {
-				w.t.Error("the turns are always the same")
+				w.t.Errorf("relay %s sent no transaction, want the turns to rotate", r.Key.Address())
 			}
 		}
 	})
@@ -80,12 +80,12 @@ func TestTurnComesDespiteNewRounds(t *testing.T) {
 				return
 			}
 		}
-		w.t.Error("the turn never came")
+		w.t.Error("no transaction was mined in 9 rounds, want the relay's turn to come")
 	})
 }
 
-// Of the machines behind the URL of a chain some lag. Nothing is paid or counted twice.
-func TestLaggingMachines(t *testing.T) {
+// Some servers behind the RPC URL lag and return old blocks. Nothing may be paid or counted twice.
+func TestLaggingRPCServersCauseNoDoublePayment(t *testing.T) {
 	t.Parallel()
 	withEachContract(t, func(w *world) {
 		r := w.start()
@@ -93,57 +93,58 @@ func TestLaggingMachines(t *testing.T) {
 		w.deliver("3000", r)
 		spent := r.gauge("spent")
 		for _, usd := range []string{"3001", "3002"} {
-			r.rpc.set(on("eth_getBlockByNumber", func(c *call) answer {
+			r.rpc.set(on("eth_getBlockByNumber", func(c *call) rpcResponse {
 				c.Params[0] = old
 				return c.pass()
 			}))
 			w.deliver(usd, r)
-			r.rpc.set(fine)
+			r.rpc.set(passThrough)
 			w.wait(settle)
 		}
 		w.expect("after old blocks", "3000.00", 1)
 		if got := r.gauge("spent"); got != spent || spent <= 0 {
-			w.t.Errorf("%g count as spent, it was %g", got, spent)
+			w.t.Errorf("spent gauge = %g, want it positive and unchanged at %g", got, spent)
 		}
 	})
 }
 
-// After a reorganisation a relay pushes again what is gone, and does not wait for the blocks of before.
-func TestReorganisation(t *testing.T) {
+// After a reorg, the relay pushes the lost price again, without waiting for the old block height.
+func TestRelayPushesAgainAfterReorg(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		before  uint64 // relays
-		weather weather
+		before  uint64 // relays ahead of this one in the queue
+		handler rpcHandler
 	}{
-		"pushed":  {0, fine},
+		"pushed":  {0, passThrough},
 		"sent":    {0, on(sendMethod, lose)},
-		"waiting": {2, fine},
+		"waiting": {2, passThrough},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {
 				fork := w.head().Hash()
 				w.wait(30 * time.Second)
-				r := w.startIn(test.weather, func(o *Options) { o.Others = forge.Addresses(w.payers) })
+				r := w.startWithRPC(test.handler, func(o *Options) { o.Others = forge.Addresses(w.payers) })
 				for r.relaysBefore(consensus.Round(time.Now().Unix())) != test.before {
 					w.wait(time.Second)
 				}
 				r.give(w.row("3000"))
 				w.wait(5 * time.Second)
 				if (w.paid() == 1) != (name == "pushed") {
-					w.t.Errorf("%d transactions before the reorganisation", w.paid())
+					w.t.Errorf("mined transactions before the reorg = %d, want 1 only in the pushed case", w.paid())
 				}
 				w.backend.outside(func() { w.check(w.backend.Fork(fork)) })
-				r.rpc.set(fine)
+				r.rpc.set(passThrough)
 				w.wait(settle + 2*busyInterval)
-				w.expect("after it", "3000.00", 1)
+				w.expect("after the reorg", "3000.00", 1)
 			})
 		})
 	}
 }
 
-// With short rounds the newest price is always too young for a chain whose clock lags.
-func TestClockOfChainLags(t *testing.T) {
+// With short rounds, the newest price is always in the future for a chain whose clock lags. The relay has to push
+// older ones.
+func TestPricesArriveDespiteLaggingChainClock(t *testing.T) {
 	t.Parallel()
 	for _, lag := range []time.Duration{40 * time.Second, 100 * time.Second} {
 		t.Run(lag.String(), func(t *testing.T) {
@@ -158,10 +159,10 @@ func TestClockOfChainLags(t *testing.T) {
 					w.wait(2 * time.Second)
 				}
 				if w.paid() < 5 {
-					w.t.Errorf("%d prices arrived:\n%s", w.paid(), r.log)
+					w.t.Errorf("mined transactions = %d, want at least 5:\n%s", w.paid(), r.log)
 				}
 				if lag > maxClockLag {
-					r.expectMissing("with a long lag", "a slow chain clock")
+					r.expectNotReady("with a long lag", "a slow chain clock")
 				} else {
 					r.expectReady("with a short lag")
 					r.expectNoWarning()
@@ -171,8 +172,8 @@ func TestClockOfChainLags(t *testing.T) {
 	}
 }
 
-// A price that the contract finds too old is not offered, and keeps no other one away.
-func TestTooOld(t *testing.T) {
+// A price that is too old for the contract is not sent.
+func TestExpiredPriceDoesNotBlockOtherPairs(t *testing.T) {
 	t.Parallel()
 	withEachContract(t, func(w *world) {
 		r := w.start(func(o *Options) { o.Pairs = []price.Pair{"BTC-USD", "ETH-USD"} })
@@ -181,9 +182,9 @@ func TestTooOld(t *testing.T) {
 		r.give(old...)
 		w.deliver("3000", r)
 		w.expect("beside an old price", "3000.00", 1)
-		r.expectMissing("with an old price", "BTC-USD has no on-chain price", "maxAge is 1m30s (TooOld)")
+		r.expectNotReady("with an old price", "BTC-USD has no on-chain price", "maxAge is 1m30s (TooOld)")
 		if estimates := len(r.rpc.received("eth_estimateGas")); estimates != 1 {
-			w.t.Errorf("%d estimates", estimates)
+			w.t.Errorf("gas estimates = %d, want 1", estimates)
 		}
 		r.give(w.rows(60_000, r.Pairs[:1])...)
 		w.wait(settle)
@@ -191,11 +192,11 @@ func TestTooOld(t *testing.T) {
 	})
 }
 
-// Each kind of chain node has a code and words of its own for a revert. The relay must push the first price,
-// for which the first release reverts with NoPrice, and know that NothingNew is no trouble.
-func TestWordsOfChainNodes(t *testing.T) {
+// Each Ethereum client reports a revert with its own code and message. The relay must still push the first price,
+// although the first release's latest reverts with NoPrice, and must treat NothingNew as harmless.
+func TestRelayRecognizesEachClientsReverts(t *testing.T) {
 	t.Parallel()
-	for name, say := range map[string]func(data any) rpcError{
+	for name, format := range map[string]func(data any) rpcError{
 		"Geth":           func(data any) rpcError { return rpcError{3, "execution reverted", data} },
 		"Besu":           func(data any) rpcError { return rpcError{-32000, "Execution reverted", data} },
 		"without revert": func(data any) rpcError { return rpcError{-32015, "execution failed", data} },
@@ -206,36 +207,36 @@ func TestWordsOfChainNodes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			with(t, firstRelease, func(w *world) {
-				dialect := func(c *call) answer {
+				clientErrors := func(c *call) rpcResponse {
 					a := c.pass()
 					if a.Error != nil && a.Error.Code == 3 {
-						a.Error = new(say(a.Error.Data))
+						a.Error = new(format(a.Error.Data))
 					}
 					return a
 				}
-				late := w.startIn(dialect)
+				late := w.startWithRPC(clientErrors)
 				w.deliver("3000", late)
 				w.expect("the first price", "3000.00", 1)
-				late.rpc.set(func(c *call) answer {
+				late.rpc.set(func(c *call) rpcResponse {
 					if c.Method == "eth_estimateGas" {
 						global.Wait(c.ctx, 2*time.Second) // the other relay is faster
 					}
-					return dialect(c)
+					return clientErrors(c)
 				})
 				w.deliver("3100", late, w.start(w.secondPayer))
 				w.expect("after both", "3100.00", 2)
 				late.expectNoWarning()
 				if estimates := len(late.rpc.received("eth_estimateGas")); estimates != 2 {
-					w.t.Errorf("%d estimates, want one for each price", estimates)
+					w.t.Errorf("gas estimates = %d, want 2, one per price", estimates)
 				}
 			})
 		})
 	}
 }
 
-// withoutField takes a field out of each block.
-func withoutField(name string) weather {
-	return on("eth_getBlockByNumber", func(c *call) answer {
+// withoutField removes a field from every block.
+func withoutField(name string) rpcHandler {
+	return on("eth_getBlockByNumber", func(c *call) rpcResponse {
 		var block map[string]any
 		_ = json.Unmarshal(c.pass().Result, &block)
 		delete(block, name)
@@ -243,33 +244,33 @@ func withoutField(name string) weather {
 	})
 }
 
-func TestChainsThatLackSomething(t *testing.T) {
+func TestRelayWorksWithoutOptionalRPCFeatures(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		weather weather
+		handler rpcHandler
 		txType  uint8
 	}{
-		"a tip":      {on("eth_maxPriorityFeePerGas", refuse("the method does not exist")), 2},
-		"a base fee": {withoutField("baseFeePerGas"), 0},
-		"receipts":   {on("eth_getTransactionReceipt", refuse("the method does not exist")), 2},
+		"no tip suggestion": {on("eth_maxPriorityFeePerGas", reject("the method does not exist")), 2},
+		"no base fee":       {withoutField("baseFeePerGas"), 0},
+		"no receipts":       {on("eth_getTransactionReceipt", reject("the method does not exist")), 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {
-				r := w.startIn(test.weather)
+				r := w.startWithRPC(test.handler)
 				w.deliver("3000", r)
-				w.expect("without it", "3000.00", 1)
-				r.expectReady("without it")
+				w.expect("without the feature", "3000.00", 1)
+				r.expectReady("without the feature")
 				r.expectNoWarning()
 				if sent := r.rpc.sent(); len(sent) != 1 || sent[0].Type() != test.txType {
-					w.t.Errorf("want one transaction of type %d: %v", test.txType, sent)
+					w.t.Errorf("sent = %v, want one transaction of type %d", sent, test.txType)
 				}
 			})
 		})
 	}
 }
 
-func TestByCertificate(t *testing.T) {
+func TestByCertificateGroupsAndSortsRows(t *testing.T) {
 	t.Parallel()
 	network := storetest.NewNetwork(t, "test", 1, 1)
 	early := storetest.Rows(network.Certify(t, 100, 1, "BTC-USD", "ETH-USD"), "test")
@@ -278,24 +279,23 @@ func TestByCertificate(t *testing.T) {
 	sameID := func(a, b consensus.Row) bool { return a.ID == b.ID }
 	sameRows := func(a, b []consensus.Row) bool { return slices.EqualFunc(a, b, sameID) }
 	if !slices.EqualFunc(groups, [][]consensus.Row{early, late}, sameRows) {
-		t.Errorf("%v", groups)
+		t.Errorf("groups = %v, want %v and then %v", groups, early, late)
 	}
 }
 
-// A certificate that the contract refuses keeps no other one away.
-func TestRefusedCertificate(t *testing.T) {
+func TestRejectedCertificateDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
-		refuseBitcoin := on("eth_estimateGas", func(c *call) answer {
+		rejectBitcoin := on("eth_estimateGas", func(c *call) rpcResponse {
 			if strings.Contains(string(c.Params[0]), hex.EncodeToString([]byte("BTC-USD"))) {
-				return refuse("execution reverted: why not")(c)
+				return reject("execution reverted: why not")(c)
 			}
 			return c.pass()
 		})
-		r := w.startIn(refuseBitcoin, func(o *Options) { o.Pairs = []price.Pair{"BTC-USD", "ETH-USD", "XYZ-USD"} })
+		r := w.startWithRPC(rejectBitcoin, func(o *Options) { o.Pairs = []price.Pair{"BTC-USD", "ETH-USD", "XYZ-USD"} })
 		r.give(w.rows(60_000, r.Pairs[:1])...)
 		w.deliver("3000", r)
-		w.expect("beside a refused price", "3000.00", 1)
-		r.expectMissing("with a refused price", "2 of 3 pairs are out of date", "push BTC-USD", "why not")
+		w.expect("beside a rejected price", "3000.00", 1)
+		r.expectNotReady("with a rejected price", "2 of 3 pairs are out of date", "push BTC-USD", "why not")
 	})
 }

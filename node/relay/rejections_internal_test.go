@@ -18,7 +18,7 @@ func (r *running) offerFrom(node string, rows ...consensus.Row) {
 	}
 }
 
-// offer passes rows from the usual node, and waits for the next round.
+// offer passes rows from the default node, and waits for the next round.
 func (r *running) offer(rows ...consensus.Row) {
 	r.offerFrom("node", rows...)
 	r.world.wait(time.Second)
@@ -28,9 +28,9 @@ func (r *running) expectChain(want health.State, words ...string) {
 	r.world.t.Helper()
 	got := r.checkChain()
 	if got.State != want {
-		r.world.t.Errorf("got %v, want state %s", got, want)
+		r.world.t.Errorf("chain check = %v, want state %s", got, want)
 	}
-	expectWords(r.world.t, fmt.Sprint(got), words...)
+	expectContains(r.world.t, fmt.Sprint(got), words...)
 }
 
 // Member e has replaced a, but the contract doesn't know. Only the rounds that b, c and d sign are valid.
@@ -94,7 +94,7 @@ func TestOutdatedContractIsBlamedOnRejectedRounds(t *testing.T) {
 }
 
 // With GP_DEVIATIONTHRESHOLD, an hour can pass between rounds.
-func TestRareRoundsAreJudgedWithoutDelay(t *testing.T) {
+func TestRareRejectedRoundsFailCheckAtOnce(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startReady()

@@ -13,14 +13,14 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-func TestChecksFollowRoster(t *testing.T) {
+func TestChecksTrackRosterFileChanges(t *testing.T) {
 	t.Parallel()
 	withEachContract(t, func(w *world) {
 		r := w.start(func(o *Options) { o.SignersFile = filepath.Join(o.DataDir, "roster.txt") })
 		expectAfter := func(d time.Duration, words ...string) {
 			w.t.Helper()
 			w.skip(d)
-			expectWords(w.t, fmt.Sprint(r.Checks()), words...)
+			expectContains(w.t, fmt.Sprint(r.Checks()), words...)
 		}
 		expectAfter(2*time.Second, "failing read roster")
 		writeRoster(w.t, r.SignersFile, time.Now(), time.Hour, "3abcd")
@@ -31,35 +31,35 @@ func TestChecksFollowRoster(t *testing.T) {
 	})
 }
 
-func TestAdviceToSchedule(t *testing.T) {
+func TestContractCheckAdvisesScheduleCall(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		date := time.Now().Add(time.Hour)
 		r := w.start(w.withRoster(time.Hour, "3abcd", "3bcde"))
 		call := fmt.Sprintf("], 3, %d) before %s", date.Unix(), date.UTC().Format(time.RFC3339))
-		expectWords(w.t, fmt.Sprint(r.Checks()), "contract warning", "must send schedule([0x", call)
+		expectContains(w.t, fmt.Sprint(r.Checks()), "contract warning", "must send schedule([0x", call)
 		w.govern("schedule", "3bcde", uint64(date.Unix()))
 		w.skip(idleInterval)
-		expectWords(w.t, fmt.Sprint(r.Checks()), "contract ok")
+		expectContains(w.t, fmt.Sprint(r.Checks()), "contract ok")
 		w.skip(time.Hour)
-		expectWords(w.t, fmt.Sprint(r.Checks()), "contract ok")
+		expectContains(w.t, fmt.Sprint(r.Checks()), "contract ok")
 	})
 }
 
-func TestWarningsLeaveRelayReady(t *testing.T) {
+func TestRosterWarningsLeaveRelayReady(t *testing.T) {
 	t.Parallel()
 	with(t, firstRelease, func(w *world) {
 		r := w.startReady(w.withRoster(time.Hour, "3abcd", "2abc"))
 		w.check(os.Remove(r.SignersFile))
 		r.stayReady(11*time.Second + compareInterval)
-		expectWords(w.t, fmt.Sprint(r.Checks()), "roster warning read roster", "contract warning from")
+		expectContains(w.t, fmt.Sprint(r.Checks()), "roster warning read roster", "contract warning from")
 		if checks := w.start(w.secondPayer).Checks(); len(checks) != 2 {
-			w.t.Errorf("without a roster: %v", checks)
+			w.t.Errorf("checks without a roster = %v, want 2", checks)
 		}
 	})
 }
 
-func TestAdviceForFirstRelease(t *testing.T) {
+func TestFirstReleaseCheckAdvisesConfigureCall(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC)
 	for _, test := range []struct{ contract, network, want string }{
@@ -88,7 +88,8 @@ func TestAdviceForFirstRelease(t *testing.T) {
 			advice = strings.ReplaceAll(advice, keysOf(t, letter)[0].Address().String(), letter)
 		}
 		if !strings.Contains(advice, test.want) || (check.State == health.OK) != (test.want == "") {
-			t.Errorf("%+v: %s: %s", test, check.State, advice)
+			t.Errorf("contract %s, network %s: state %s, advice %q, want %q",
+				test.contract, test.network, check.State, advice, test.want)
 		}
 	}
 }
@@ -113,14 +114,14 @@ func TestAdviceDependsOnRoundLength(t *testing.T) {
 				round := time.Now().Truncate(test.round)
 				r.give(w.rowAt(round.Add(-test.round), "3000", "abc"), w.rowAt(round, "3000", "abc"))
 				if checks := fmt.Sprint(r.Checks()); strings.Contains(checks, "may be stolen") != test.mayBeStolen {
-					w.t.Error(checks)
+					w.t.Errorf("checks = %s, want a stolen-key warning: %t", checks, test.mayBeStolen)
 				}
 			})
 		})
 	}
 }
 
-func TestRelayWarnsAboutAPairThatItWasNotToldOf(t *testing.T) {
+func TestAllPairsRelayWarnsAboutUnknownPair(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		chosen := w.startReady()
@@ -128,11 +129,11 @@ func TestRelayWarnsAboutAPairThatItWasNotToldOf(t *testing.T) {
 		w.deliver("3000", chosen, all)
 		row := w.rows(3000, []price.Pair{"ACME-USD"})[0]
 		all.give(signedBy(w.t, row, "ae"))
-		expectWords(w.t, fmt.Sprint(all.Checks()), "chain ok")
+		expectContains(w.t, fmt.Sprint(all.Checks()), "chain ok")
 		chosen.give(row)
 		all.give(row)
-		expectWords(w.t, fmt.Sprint(chosen.Checks()), "chain ok")
-		expectWords(w.t, fmt.Sprint(all.Checks()), "chain warning", "also sign ACME-USD", "relay DIR")
+		expectContains(w.t, fmt.Sprint(chosen.Checks()), "chain ok")
+		expectContains(w.t, fmt.Sprint(all.Checks()), "chain warning", "also sign ACME-USD", "relay DIR")
 		all.expectReady("with an unknown pair")
 	})
 }

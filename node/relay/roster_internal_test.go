@@ -15,7 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// writeRoster writes terms that follow each other from start on, each of the same length.
+// writeRoster writes a roster of consecutive terms of equal length, beginning at start.
 func writeRoster(t *testing.T, path string, start time.Time, length time.Duration, terms ...string) {
 	t.Helper()
 	date := func(name string, index int) string {
@@ -36,7 +36,7 @@ func writeRoster(t *testing.T, path string, start time.Time, length time.Duratio
 	}
 }
 
-// withRoster gives a relay a roster that changes after each length of time, and makes each price due.
+// withRoster gives a relay a roster with consecutive terms of the given length, and makes every price due.
 func (w *world) withRoster(length time.Duration, terms ...string) func(*Options) {
 	return func(o *Options) {
 		o.Threshold = 0
@@ -45,8 +45,8 @@ func (w *world) withRoster(length time.Duration, terms ...string) func(*Options)
 	}
 }
 
-// The last price of a term is pushed after its end, with the signature of the member that has left.
-func TestPriceOfEndedTerm(t *testing.T) {
+// A term's last price is pushed after the term has ended, with the signature of the member that left.
+func TestLastPriceOfEndedTermIsPushed(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		date := time.Now().Add(5 * time.Second)
@@ -57,13 +57,13 @@ func TestPriceOfEndedTerm(t *testing.T) {
 		w.wait(settle)
 		w.expect("after the date", "3000.00", 1)
 		if err := r.receive(w.t.Context(), "node", w.rowAt(date, "4000", "abc")); !errors.Is(err, global.ErrQuorum) {
-			w.t.Errorf("a later round of the former members: %v", err)
+			w.t.Errorf("later round signed by the former members: error = %v, want ErrQuorum", err)
 		}
 	})
 }
 
-// Anybody can add a signature to a price, and the owner may send configure while a price waits.
-func TestSignaturesAreChosenLate(t *testing.T) {
+// Anyone can add a signature to a price, and the owner may call configure while the price is queued.
+func TestSignaturesAreChosenAtSendTime(t *testing.T) {
 	t.Parallel()
 	withEachContract(t, func(w *world) {
 		r := w.start()
@@ -74,7 +74,7 @@ func TestSignaturesAreChosenLate(t *testing.T) {
 	})
 }
 
-func TestRevoke(t *testing.T) {
+func TestRevokeDropsCachedForgedPrices(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startReady()
@@ -83,8 +83,8 @@ func TestRevoke(t *testing.T) {
 		w.govern("revoke", "2de", uint32(testMaxAge))
 		w.wait(settle)
 		w.expect("after revoke", "none", 2)
-		r.expectMissing("after revoke", "ETH-USD has no on-chain price")
-		expectWords(w.t, r.log.String(), "dropped prices after signer change")
+		r.expectNotReady("after revoke", "ETH-USD has no on-chain price")
+		expectContains(w.t, r.log.String(), "dropped prices after signer change")
 		r.give(w.rowAt(time.Now(), "3000", "de"))
 		w.wait(settle)
 		w.expect("the first honest price", "3000.00", 3)
@@ -92,8 +92,8 @@ func TestRevoke(t *testing.T) {
 	})
 }
 
-// The honest price may come before the relay has seen revoke.
-func TestHonestPriceRightAfterRevoke(t *testing.T) {
+// The honest price may arrive before the relay has seen the revoke call.
+func TestHonestPriceRightAfterRevokeIsPushed(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startReady()
@@ -105,24 +105,24 @@ func TestHonestPriceRightAfterRevoke(t *testing.T) {
 	})
 }
 
-func TestUnfitSigners(t *testing.T) {
+func TestRelayReportsUnsuitableContractSigners(t *testing.T) {
 	t.Parallel()
 	withEachContract(t, func(w *world) {
 		r := w.startReady()
 		w.configure("4abcd")
 		w.skip(idleInterval)
 		if err := r.receive(w.t.Context(), "node", w.row("3000")); !errors.Is(err, global.ErrQuorum) {
-			w.t.Errorf("with a greater quorum: %v", err)
+			w.t.Errorf("with a higher quorum: error = %v, want ErrQuorum", err)
 		}
 		w.configure("3abcg") // g is the first payer
 		w.skip(idleInterval)
-		r.expectMissing("with the relay's own key", "relay.key is one of the contract's signers")
+		r.expectNotReady("with the relay's own key", "relay.key is one of the contract's signers")
 		public := []common.Address{common.HexToAddress("0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266")}
 		_, err := w.contract.Transact(w.owner, "configure", public, uint8(1), uint32(testMaxAge))
 		w.check(err)
 		w.wait(2 * time.Second)
 		w.skip(idleInterval)
-		expectWords(w.t, r.log.String(), "publicly known development keys")
+		expectContains(w.t, r.log.String(), "publicly known development keys")
 		w.configure("3abcd")
 		w.skip(idleInterval)
 		w.deliver("3100", r)
@@ -130,18 +130,18 @@ func TestUnfitSigners(t *testing.T) {
 	})
 }
 
-func TestStolenKey(t *testing.T) {
+func TestRelayRejectsKeyRemovedFromRoster(t *testing.T) {
 	t.Parallel()
 	withEachContract(t, func(w *world) {
 		r := w.startReady(w.withRoster(time.Hour, "3abcd", "3bcde"))
 		if r.log.count("contract does not match roster") != 1 {
-			w.t.Errorf("want one warning: %s", r.log)
+			w.t.Errorf("want one warning that the contract does not match the roster:\n%s", r.log)
 		}
 		w.skip(time.Hour)
 		for signers, want := range map[string]string{"abc": "the roster in", "abce": "the contract's signers"} {
 			err := r.receive(w.t.Context(), "node", w.rowAt(time.Now(), "9000", signers))
 			if !errors.Is(err, global.ErrQuorum) || !strings.Contains(err.Error(), want) {
-				w.t.Errorf("signed by %s: %v", signers, err)
+				w.t.Errorf("signed by %s: error = %v, want ErrQuorum mentioning %q", signers, err, want)
 			}
 		}
 		w.wait(settle)
@@ -159,6 +159,6 @@ func TestNewRosterDropsForgedPrice(t *testing.T) {
 		w.expect("the forged price", "none", 0)
 		r.give(w.rowAt(time.Now().Add(-20*time.Second), "3000", "bcd"))
 		w.wait(settle)
-		w.expect("an older, true one", "3000.00", 1)
+		w.expect("an older, honest price", "3000.00", 1)
 	})
 }

@@ -23,24 +23,26 @@ import (
 )
 
 const (
-	allIsWell = "contract is up to date"
+	upToDate  = "contract is up to date"
 	notPushed = "prices not pushed"
 )
 
-// running is a relay of a test, which plays its node.
+// running is a relay under test. The test plays the role of its node.
 type running struct {
 	*Relay
 	world *world
 	rpc   *fakeRPC
-	log   *logBook
+	log   *logBuffer
 	stop  func()
 }
 
-// start runs a relay. Without changes it is alone, and has the first payer's key and the usual settings.
-func (w *world) start(changes ...func(*Options)) *running { return w.startIn(fine, changes...) }
+// start runs a relay. By default it is the only relay, and uses the first payer's key.
+func (w *world) start(changes ...func(*Options)) *running {
+	return w.startWithRPC(passThrough, changes...)
+}
 
-func (w *world) startIn(first weather, changes ...func(*Options)) *running {
-	r := &running{world: w, rpc: w.newRPC(), log: new(logBook)}
+func (w *world) startWithRPC(first rpcHandler, changes ...func(*Options)) *running {
+	r := &running{world: w, rpc: w.newRPC(), log: new(logBuffer)}
 	r.rpc.set(first)
 	o := Options{
 		Relay: config.Relay{
@@ -70,7 +72,7 @@ func (w *world) startIn(first weather, changes ...func(*Options)) *running {
 	return r
 }
 
-// startReady runs a relay that has brought a price of 3000 to the contract.
+// startReady runs a relay and waits until it has pushed a price of 3000.
 func (w *world) startReady(changes ...func(*Options)) *running {
 	w.t.Helper()
 	r := w.start(changes...)
@@ -81,7 +83,7 @@ func (w *world) startReady(changes ...func(*Options)) *running {
 
 func (w *world) secondPayer(o *Options) { o.Key = w.payers[1] }
 
-// withoutReceipts takes from a relay's chain all methods that the interface Chain lacks.
+// withoutReceipts hides all methods of a relay's client that are not in the Chain interface.
 func withoutReceipts(o *Options) { o.Chain = struct{ Chain }{o.Chain} }
 
 func (r *running) give(rows ...consensus.Row) {
@@ -89,31 +91,32 @@ func (r *running) give(rows ...consensus.Row) {
 	r.world.check(r.receive(r.world.t.Context(), "node", rows...))
 }
 
-// expectReady wants the checks, the metric and the log to say that the contract has all it should.
+// expectReady verifies that the checks, the metric and the log all report the contract as up to date.
 func (r *running) expectReady(when string) {
 	r.world.t.Helper()
-	if len(r.Ready()) > 0 || r.gauge("ready") != 1 || r.log.count(allIsWell) == 0 {
-		r.world.t.Fatalf("%s: want a ready relay: %v\n%s", when, r.Ready(), r.log)
+	if len(r.Ready()) > 0 || r.gauge("ready") != 1 || r.log.count(upToDate) == 0 {
+		r.world.t.Fatalf("%s: failing checks = %v, want ready in the checks, metric and log:\n%s", when, r.Ready(), r.log)
 	}
 }
 
-// expectMissing wants the checks, the metric and the log to say that something is missing.
-func (r *running) expectMissing(when string, words ...string) {
+// expectNotReady verifies that the metric and the log report a problem, and that the failing checks contain all
+// parts.
+func (r *running) expectNotReady(when string, parts ...string) {
 	r.world.t.Helper()
 	log := r.log.String()
-	if r.gauge("ready") != 0 || strings.LastIndex(log, notPushed) <= strings.LastIndex(log, allIsWell) {
-		r.world.t.Fatalf("%s: want a relay that is not ready: %v\n%s", when, r.Ready(), log)
+	if r.gauge("ready") != 0 || strings.LastIndex(log, notPushed) <= strings.LastIndex(log, upToDate) {
+		r.world.t.Fatalf("%s: failing checks = %v, want not ready in the metric and log:\n%s", when, r.Ready(), log)
 	}
-	expectWords(r.world.t, fmt.Sprint(r.Ready()), words...)
+	expectContains(r.world.t, fmt.Sprint(r.Ready()), parts...)
 }
 
-// stayReady waits, and wants the relay to be ready at each second.
+// stayReady waits for d, and checks every second that the relay is ready.
 func (r *running) stayReady(d time.Duration) {
 	r.world.t.Helper()
 	for range d / time.Second {
 		r.world.wait(time.Second)
 		if failing := r.Ready(); len(failing) > 0 {
-			r.world.t.Fatalf("not ready: %v\n%s", failing, r.log)
+			r.world.t.Fatalf("failing checks = %v, want none:\n%s", failing, r.log)
 		}
 	}
 }
@@ -137,36 +140,36 @@ func (r *running) gauge(name string) float64 {
 	return -1
 }
 
-func expectWords(t *testing.T, text string, words ...string) {
+func expectContains(t *testing.T, text string, parts ...string) {
 	t.Helper()
-	for _, word := range words {
-		if !strings.Contains(text, word) {
-			t.Errorf("want %q in:\n%s", word, text)
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("want %q in:\n%s", part, text)
 		}
 	}
 }
 
-// logBook is a log that may be read while it is written.
-type logBook struct {
+// logBuffer collects a log, and is safe for concurrent use.
+type logBuffer struct {
 	mu   sync.Mutex
 	text strings.Builder
 }
 
-func (l *logBook) Write(line []byte) (int, error) {
+func (l *logBuffer) Write(line []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(line)
 }
 
-func (l *logBook) String() string {
+func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.String()
 }
 
-func (l *logBook) count(words string) int { return strings.Count(l.String(), words) }
+func (l *logBuffer) count(parts string) int { return strings.Count(l.String(), parts) }
 
-// testKeys are five members, the owner and three payers. They are derived once, because that is slow.
+// testKeys holds the keys of five members, the owner and three payers. Deriving them is slow, so it happens once.
 var testKeys struct {
 	once sync.Once
 	all  []signing.Key

@@ -17,22 +17,22 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// twice has a weather for the first two transactions.
-func twice(bad weather) weather {
+// twice applies a fault to the first two transactions.
+func twice(fault rpcHandler) rpcHandler {
 	var sent atomic.Int32
-	return on(sendMethod, func(c *call) answer {
+	return on(sendMethod, func(c *call) rpcResponse {
 		if sent.Add(1) <= 2 {
-			return bad(c)
+			return fault(c)
 		}
 		return c.pass()
 	})
 }
 
-// withoutPool is an RPC that does not say which transactions it has.
-func withoutPool(other weather) weather {
-	return func(c *call) answer {
+// withoutPool simulates an RPC that doesn't support looking up pending transactions.
+func withoutPool(other rpcHandler) rpcHandler {
+	return func(c *call) rpcResponse {
 		if c.Method == "eth_getTransactionByHash" {
-			return refuse("the method does not exist")(c)
+			return reject("the method does not exist")(c)
 		}
 		return other(c)
 	}
@@ -43,27 +43,27 @@ func perMilleMore(before, after *big.Int) int64 {
 	return more.Mul(more, big.NewInt(1000)).Div(more, before).Int64()
 }
 
-// Only a transaction that the pool holds is outbid, by 12.5 %.
-func TestOutbidding(t *testing.T) {
+// The relay raises its fees, by 12.5%, only to replace a transaction that is in the mempool.
+func TestFeesRiseOnlyToReplacePendingTransaction(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		weather weather
+		handler rpcHandler
 		more    int64 // per mille
 	}{
-		"taken, and the pool can't be asked": {withoutPool(twice(lose)), 125},
-		"taken, and not in the pool":         {twice(lose), 0},
-		"already known":                      {twice(refuse("already known")), 125},
-		"the pool holds another":             {twice(refuse("replacement transaction underpriced")), 125},
-		"refused":                            {withoutPool(twice(refuse("limit exceeded"))), 0},
-		"not answered":                       {withoutPool(twice(respond(http.StatusTooManyRequests, ""))), 0},
+		"accepted, no mempool lookup":  {withoutPool(twice(lose)), 125},
+		"accepted, not in the mempool": {twice(lose), 0},
+		"already known":                {twice(reject("already known")), 125},
+		"another is in the mempool":    {twice(reject("replacement transaction underpriced")), 125},
+		"rejected":                     {withoutPool(twice(reject("limit exceeded"))), 0},
+		"rate limited":                 {withoutPool(twice(respond(http.StatusTooManyRequests, ""))), 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {
-				r := w.startIn(test.weather, withoutReceipts)
+				r := w.startWithRPC(test.handler, withoutReceipts)
 				w.deliver("3000", r)
 				w.wait(settle)
-				w.expect("after two", "3000.00", 1)
+				w.expect("after two failures", "3000.00", 1)
 				sent := r.rpc.sent()
 				if len(sent) != 3 {
 					w.t.Fatalf("%d transactions, want 3", len(sent))
@@ -72,7 +72,8 @@ func TestOutbidding(t *testing.T) {
 					tip := perMilleMore(sent[i].GasTipCap(), tx.GasTipCap())
 					fee := perMilleMore(sent[i].GasFeeCap(), tx.GasFeeCap())
 					if tip != test.more || max(fee, 0) != test.more || tx.Nonce() != 0 {
-						w.t.Errorf("transaction %d offers %d and %d per mille more, want %d", i+2, tip, fee, test.more)
+						w.t.Errorf("transaction %d: tip +%d and fee cap +%d per mille, nonce %d, want +%d and nonce 0",
+							i+2, tip, fee, tx.Nonce(), test.more)
 					}
 				}
 			})
@@ -80,8 +81,8 @@ func TestOutbidding(t *testing.T) {
 	}
 }
 
-// The real pool holds a transaction of an earlier process, and takes its replacement.
-func TestTransactionOfEarlierProcess(t *testing.T) {
+// The real mempool still holds a transaction from before the restart, and accepts its replacement.
+func TestRestartedRelayReplacesPendingTransaction(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		one := w.row("3000")
@@ -96,26 +97,26 @@ func TestTransactionOfEarlierProcess(t *testing.T) {
 		r := w.start()
 		r.give(two)
 		w.wait(settle)
-		w.lag.Store(int64(2 * settle)) // without a gap between blocks the pool stays
+		w.lag.Store(int64(2 * settle)) // a gap between blocks would empty the mempool
 		w.stalled.Store(false)
 		w.wait(settle)
 		w.expect("after the replacement", "3100.00", 1)
-		expectWords(w.t, r.log.String(), "replacement transaction underpriced")
+		expectContains(w.t, r.log.String(), "replacement transaction underpriced")
 	})
 }
 
 func isFalling(before, after *types.Transaction) bool { return after.GasFeeCapCmp(before) < 0 }
 
-// While nothing is mined, the offer grows up to a ceiling. Then it begins again with what the chain wants.
-func TestGrowingOfferMeetsCeiling(t *testing.T) {
+// While nothing is mined, fees rise until they reach a limit. Then they restart from the chain's current fee.
+func TestRisingFeesResetAtLimit(t *testing.T) {
 	t.Parallel()
-	for _, ceiling := range []string{"GP_RELAYMAXFEE", "GP_RELAYMAXSPEND"} {
-		t.Run(ceiling, func(t *testing.T) {
+	for _, limit := range []string{"GP_RELAYMAXFEE", "GP_RELAYMAXSPEND"} {
+		t.Run(limit, func(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {
 				fee := 3 * w.head().BaseFee.Uint64()
-				r := w.startIn(withoutPool(on(sendMethod, lose)), func(o *Options) {
-					if ceiling == "GP_RELAYMAXFEE" {
+				r := w.startWithRPC(withoutPool(on(sendMethod, lose)), func(o *Options) {
+					if limit == "GP_RELAYMAXFEE" {
 						o.MaxFee = fee
 					} else {
 						o.MaxSpend = new(big.Int).SetUint64(fee * 170_000)
@@ -125,14 +126,15 @@ func TestGrowingOfferMeetsCeiling(t *testing.T) {
 				w.wait(45 * time.Second)
 				sent := r.rpc.sent()
 				if !isFalling(sent[0], sent[len(sent)-1]) || isFalling(sent[0], sent[1]) {
-					w.t.Errorf("want offers that rise, and then fall:\n%s", r.log)
+					w.t.Errorf("want fees that rise and then fall:\n%s", r.log)
 				}
 				for _, tx := range sent {
 					if tx.GasFeeCap().Uint64() > r.MaxFee || tx.Cost().Cmp(r.MaxSpend) > 0 {
-						w.t.Errorf("offered %s for each of %d gas", tx.GasFeeCap(), tx.Gas())
+						w.t.Errorf("fee cap = %s and cost = %s, want at most %d and %s",
+							tx.GasFeeCap(), tx.Cost(), r.MaxFee, r.MaxSpend)
 					}
 				}
-				r.rpc.set(fine)
+				r.rpc.set(passThrough)
 				w.deliver("3000", r)
 				w.expect("when nothing is lost", "3000.00", 1)
 			})
@@ -140,15 +142,15 @@ func TestGrowingOfferMeetsCeiling(t *testing.T) {
 	}
 }
 
-// What is as high as a ceiling is paid, and no wei more.
-func TestCeilingsToTheWei(t *testing.T) {
+// A fee or cost that equals its limit is paid. One wei more is not.
+func TestFeeAndSpendLimitsAreExact(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		row := w.row("3000")
 		w.wait(2 * time.Second)
 		w.stalled.Store(true)
 		try := func(fee uint64, spend *big.Int) ([]*types.Transaction, string) {
-			r := w.startIn(on(sendMethod, lose), func(o *Options) {
+			r := w.startWithRPC(on(sendMethod, lose), func(o *Options) {
 				o.MaxFee = fee
 				o.MaxSpend = spend
 			})
@@ -157,25 +159,26 @@ func TestCeilingsToTheWei(t *testing.T) {
 			w.wait(busyInterval + 2*time.Second)
 			return r.rpc.sent(), r.log.String()
 		}
-		much := big.NewInt(params.Ether)
-		sent, _ := try(50*params.GWei, much)
+		ample := big.NewInt(params.Ether)
+		sent, _ := try(50*params.GWei, ample)
 		cost := sent[0].Cost()
 		fee := w.head().BaseFee.Uint64() + sent[0].GasTipCap().Uint64()
-		if sent, log := try(fee, much); len(sent) != 1 || sent[0].GasFeeCap().Uint64() != fee {
-			w.t.Errorf("for just the fee: %s", log)
+		if sent, log := try(fee, ample); len(sent) != 1 || sent[0].GasFeeCap().Uint64() != fee {
+			w.t.Errorf("fee limit of exactly %d: sent %d transactions, want 1 with that fee cap:\n%s", fee, len(sent), log)
 		}
 		if sent, log := try(50*params.GWei, cost); len(sent) != 1 {
-			w.t.Errorf("for just the cost: %s", log)
+			w.t.Errorf("spending limit of exactly %s: sent %d transactions, want 1:\n%s", cost, len(sent), log)
 		}
-		_, log := try(fee-1, much)
-		expectWords(w.t, log, "GP_RELAYMAXFEE")
+		_, log := try(fee-1, ample)
+		expectContains(w.t, log, "GP_RELAYMAXFEE")
 		_, log = try(50*params.GWei, new(big.Int).Sub(cost, big.NewInt(1)))
-		expectWords(w.t, log, "GP_RELAYMAXSPEND")
+		expectContains(w.t, log, "GP_RELAYMAXSPEND")
 	})
 }
 
-// The ceiling of a day holds across starts, also with a file of the first release, and ends with the day.
-func TestSpending(t *testing.T) {
+// The spending file starts out in the first release's format. The limit resets the next day, and a corrupt file
+// stops the relay from sending.
+func TestDailySpendingLimitSurvivesRestarts(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		dir := w.t.TempDir()
@@ -185,9 +188,9 @@ func TestSpending(t *testing.T) {
 		inDir := func(o *Options) { o.DataDir = dir }
 		r := w.startReady(inDir)
 		r.stop()
-		expectWords(w.t, r.log.String(), `msg="fees paid" transactions=1`, "today=0.5000")
+		expectContains(w.t, r.log.String(), `msg="fees paid" transactions=1`, "today=0.5000")
 		if spent := r.gauge("spent"); spent <= 0.5 || r.gauge("balance") >= 1 {
-			w.t.Errorf("%g are spent, %g are left", spent, r.gauge("balance"))
+			w.t.Errorf("spent = %g, balance = %g, want more than 0.5 and less than 1", spent, r.gauge("balance"))
 		}
 
 		written, err := os.ReadFile(path)
@@ -197,8 +200,8 @@ func TestSpending(t *testing.T) {
 
 		r = w.start(inDir, func(o *Options) { o.MaxSpend = big.NewInt(params.Ether / 2) })
 		w.deliver("4000", r)
-		w.expect("over the ceiling", "3000.00", 1)
-		r.expectMissing("over the ceiling", "GP_RELAYMAXSPEND is 0.5")
+		w.expect("over the limit", "3000.00", 1)
+		r.expectNotReady("over the limit", "GP_RELAYMAXSPEND is 0.5")
 		r.stop()
 		w.skip(12 * time.Hour)
 		r = w.start(inDir, func(o *Options) { o.MaxSpend = big.NewInt(params.Ether / 2) })
@@ -208,13 +211,13 @@ func TestSpending(t *testing.T) {
 		w.check(os.WriteFile(path, []byte("broken"), 0o600))
 		w.deliver("5000", r)
 		w.expect("with a broken file", "4000.00", 2)
-		expectWords(w.t, r.log.String(), "delete the file to reset")
+		expectContains(w.t, r.log.String(), "delete the file to reset")
 	})
 }
 
-// estimateTimes makes each estimate so many percent of the true one.
-func estimateTimes(percent uint64) weather {
-	return on("eth_estimateGas", func(c *call) answer {
+// estimateTimes scales every gas estimate to a percentage of the true value.
+func estimateTimes(percent uint64) rpcHandler {
+	return on("eth_estimateGas", func(c *call) rpcResponse {
 		a := c.pass()
 		var gas hexutil.Uint64
 		if gas.UnmarshalJSON(a.Result) != nil {
@@ -224,28 +227,28 @@ func estimateTimes(percent uint64) weather {
 	})
 }
 
-func TestRoomAboveEstimate(t *testing.T) {
+func TestGasMarginCoversSlightlyLowEstimate(t *testing.T) {
 	t.Parallel()
 	for percent, paid := range map[uint64]int{85: 1, 70: 2} {
 		t.Run(fmt.Sprint(percent), func(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {
-				r := w.startIn(estimateTimes(percent))
+				r := w.startWithRPC(estimateTimes(percent))
 				w.deliver("3000", r)
 				w.expect("with a low estimate", "3000.00", paid)
 				if r.log.count(`reason="out of gas"`) != paid-1 {
-					w.t.Error(r.log)
+					w.t.Errorf("want %d out-of-gas reverts:\n%s", paid-1, r.log)
 				}
 			})
 		})
 	}
 }
 
-// The other relay gets into a block between this one's estimate and its transaction.
-func TestRevertIsSaid(t *testing.T) {
+// Another relay's transaction is mined between this relay's estimate and its transaction.
+func TestRevertIsLoggedWithReasonAndCost(t *testing.T) {
 	t.Parallel()
 	withEachContract(t, func(w *world) {
-		late := w.startIn(on(sendMethod, slow(2*time.Second)))
+		late := w.startWithRPC(on(sendMethod, slow(2*time.Second)))
 		w.deliver("3000", late, w.start(w.secondPayer))
 		w.expect("after both", "3000.00", 2)
 		late.expectReady("after both")
@@ -253,35 +256,35 @@ func TestRevertIsSaid(t *testing.T) {
 		if late.log.count("transaction reverted") != 1 || late.log.count(cost) != 2 {
 			w.t.Errorf("want the revert and the payment with %s:\n%s", cost, late.log)
 		}
-		expectWords(w.t, late.log.String(), "NothingNew")
+		expectContains(w.t, late.log.String(), "NothingNew")
 	})
 }
 
-// An RPC whose estimates are far too low must not burn the day's coins in minutes.
-func TestRevertsSlowDown(t *testing.T) {
+// An RPC whose estimates are far too low must not burn the daily budget in minutes.
+func TestRepeatedRevertsBackOff(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
-		r := w.startIn(estimateTimes(25))
+		r := w.startWithRPC(estimateTimes(25))
 		r.give(w.row("3000"))
 		global.Wait(w.t.Context(), 80*time.Second)
-		r.expectMissing("after reverts", "transaction reverted: out of gas")
+		r.expectNotReady("after reverts", "transaction reverted: out of gas")
 		if paid := w.paid(); paid < 3 || paid > 7 {
-			w.t.Errorf("%d transactions", paid)
+			w.t.Errorf("mined transactions = %d, want 3 to 7", paid)
 		}
 	})
 }
 
-// A transaction is mined just before its replacement comes. That is no fault.
-func TestReplacementComesTooLate(t *testing.T) {
+// A transaction is mined just before its replacement arrives.
+func TestLateReplacementCausesNoWarning(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		var first atomic.Pointer[call]
-		r := w.startIn(on(sendMethod, func(c *call) answer {
+		r := w.startWithRPC(on(sendMethod, func(c *call) rpcResponse {
 			if first.CompareAndSwap(nil, c) {
 				return lose(c)
 			}
 			first.Load().pass()
-			return refuse("nonce too low")(c)
+			return reject("nonce too low")(c)
 		}))
 		w.deliver("3000", r)
 		w.wait(busyInterval)
@@ -291,12 +294,12 @@ func TestReplacementComesTooLate(t *testing.T) {
 	})
 }
 
-// The client returns an empty receipt with its error, and the status 0 of that is no revert.
-func TestUnreadableReceipt(t *testing.T) {
+// The client returns an empty receipt along with its error. That receipt's status of 0 doesn't mean a revert.
+func TestUnreadableReceiptIsNotARevert(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
-		odd := func(*call) answer { return result(map[string]any{"status": true}) }
-		r := w.startIn(on("eth_getTransactionReceipt", odd))
+		odd := func(*call) rpcResponse { return result(map[string]any{"status": true}) }
+		r := w.startWithRPC(on("eth_getTransactionReceipt", odd))
 		w.deliver("3000", r)
 		r.expectReady("with an odd receipt")
 		r.expectNoWarning()

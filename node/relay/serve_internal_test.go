@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// A wrong URL may answer with more than there is memory for.
-func TestAnswersAreBounded(t *testing.T) {
+// A wrong URL could return a response that doesn't fit in memory.
+func TestRPCResponseSizeIsLimited(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write(make([]byte, maxRPCResponse+1))
@@ -28,7 +28,7 @@ func TestAnswersAreBounded(t *testing.T) {
 	defer response.Body.Close()
 	read, err := io.Copy(io.Discard, response.Body)
 	if _, tooLong := errors.AsType[*http.MaxBytesError](err); !tooLong || read != maxRPCResponse {
-		t.Errorf("read %d bytes: %v", read, err)
+		t.Errorf("read %d bytes, error = %v, want %d bytes and a MaxBytesError", read, err, maxRPCResponse)
 	}
 }
 

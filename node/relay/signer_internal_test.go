@@ -65,7 +65,7 @@ func (r *running) expectSigner(want health.State, words ...string) {
 	if i < 0 || checks[i].State != want {
 		r.world.t.Fatalf("got %v, want a signer check that is %s", checks, want)
 	}
-	expectWords(r.world.t, checks[i].Detail, words...)
+	expectContains(r.world.t, checks[i].Detail, words...)
 }
 
 // The transaction reaches the mempool, but the responses are lost, so the relay submits it again.
@@ -73,9 +73,9 @@ func TestRemoteKeyResubmitsTheSameTransaction(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		kms := w.newKMS(w.payers[0])
-		r := w.startIn(twice(func(c *call) answer {
+		r := w.startWithRPC(twice(func(c *call) rpcResponse {
 			c.pass()
-			return answer{status: http.StatusBadGateway}
+			return rpcResponse{status: http.StatusBadGateway}
 		}), kms.use)
 		row := w.row("3000")
 		w.wait(2 * time.Second)
@@ -103,7 +103,7 @@ func TestRemoteKeySignsNothingOverTheLimit(t *testing.T) {
 		kms := w.newKMS(w.payers[0])
 		r := w.start(kms.use, func(o *Options) { o.MaxSpend = big.NewInt(1) })
 		w.deliver("3000", r)
-		r.expectMissing("over the limit", "daily spending limit reached")
+		r.expectNotReady("over the limit", "daily spending limit reached")
 		kms.expectRequests(w.t, "over the limit", 0)
 	})
 }
@@ -118,7 +118,7 @@ func TestSignerOutageMakesTheOnlyRelayUnready(t *testing.T) {
 		w.deliver("3100", r)
 		r.expectSigner(health.Failing, "awskms://gas: quota size exceeded")
 		w.wait(settle * 3)
-		r.expectMissing("during the outage", "sign transaction: quota size exceeded") // RelayNotReady fires
+		r.expectNotReady("during the outage", "sign transaction: quota size exceeded") // RelayNotReady fires
 		kms.down.Store(false)
 		w.deliver("3200", r)
 		w.expect("after the outage", "3200.00", 2)

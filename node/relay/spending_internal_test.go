@@ -27,9 +27,9 @@ func (w *world) feesPaid() float64 {
 }
 
 // nth applies a fault to the nth call of a method only.
-func nth(n int32, method string, fault weather) weather {
+func nth(n int32, method string, fault rpcHandler) rpcHandler {
 	var calls atomic.Int32
-	return on(method, func(c *call) answer {
+	return on(method, func(c *call) rpcResponse {
 		if calls.Add(1) == n {
 			return fault(c)
 		}
@@ -37,11 +37,11 @@ func nth(n int32, method string, fault weather) weather {
 	})
 }
 
-func returning(value any) weather { return func(*call) answer { return result(value) } }
+func returning(value any) rpcHandler { return func(*call) rpcResponse { return result(value) } }
 
 // withField overwrites one field of the response.
-func withField(name string, value any) weather {
-	return func(c *call) answer {
+func withField(name string, value any) rpcHandler {
+	return func(c *call) rpcResponse {
 		var object map[string]any
 		_ = json.Unmarshal(c.pass().Result, &object)
 		object[name] = value
@@ -51,11 +51,11 @@ func withField(name string, value any) weather {
 
 func TestSpendingMatchesReceipts(t *testing.T) {
 	t.Parallel()
-	minedButRejected := func(c *call) answer {
+	minedButRejected := func(c *call) rpcResponse {
 		c.pass()
-		return refuse("nonce too low")(c)
+		return reject("nonce too low")(c)
 	}
-	for name, fault := range map[string]weather{
+	for name, fault := range map[string]rpcHandler{
 		"one zero balance":   nth(2, "eth_getBalance", returning("0x0")),
 		"one high balance":   nth(2, "eth_getBalance", returning("0xffffffffffffffffff")),
 		"one high nonce":     nth(1, "eth_getTransactionCount", returning("0x3e8")),
@@ -75,7 +75,7 @@ func TestSpendingMatchesReceipts(t *testing.T) {
 				}
 				w.wait(settle)
 				if got, want := r.gauge("spent"), w.feesPaid(); got != want || w.latest("ETH-USD") != "4200.00" {
-					w.t.Errorf("counted %g, paid %g, price %s:\n%s", got, want, w.latest("ETH-USD"), r.log)
+					w.t.Errorf("counted %g with price %s, want %g and 4200.00:\n%s", got, w.latest("ETH-USD"), want, r.log)
 				}
 			})
 		})
@@ -93,7 +93,7 @@ func TestSpendingIncludesDataFee(t *testing.T) {
 		t.Run(l1Fee, func(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {
-				r := w.startIn(on("eth_getTransactionReceipt", withField("l1Fee", l1Fee)),
+				r := w.startWithRPC(on("eth_getTransactionReceipt", withField("l1Fee", l1Fee)),
 					func(o *Options) { o.MaxSpend = big.NewInt(1e18) })
 				w.deliver("3000", r)
 				w.wait(settle)
@@ -105,17 +105,17 @@ func TestSpendingIncludesDataFee(t *testing.T) {
 	}
 }
 
-// Without a usable receipt, a transaction counts at the most that it could have cost.
-func TestSpendingWithoutUsableReceipt(t *testing.T) {
+// Without a usable receipt, a transaction counts at its maximum possible cost.
+func TestSpendingAssumesMaxCostWithoutReceipt(t *testing.T) {
 	t.Parallel()
-	for name, fault := range map[string]weather{
-		"unsupported": refuse("the method does not exist"),
+	for name, fault := range map[string]rpcHandler{
+		"unsupported": reject("the method does not exist"),
 		"absurd":      withField("gasUsed", hexutil.Uint64(math.MaxInt64)),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {
-				r := w.startIn(on("eth_getTransactionReceipt", fault))
+				r := w.startWithRPC(on("eth_getTransactionReceipt", fault))
 				w.deliver("3000", r)
 				if got, want := r.gauge("spent"), spending.Ether(r.rpc.sent()[0].Cost()); got != want {
 					w.t.Errorf("counted %g, want %g", got, want)
@@ -126,7 +126,7 @@ func TestSpendingWithoutUsableReceipt(t *testing.T) {
 }
 
 // The relay stops right after each transaction, so it never sees a receipt.
-func TestSpendingInRestartLoop(t *testing.T) {
+func TestRestartLoopDoesNotUndercountSpending(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		dir := w.t.TempDir()
@@ -139,7 +139,7 @@ func TestSpendingInRestartLoop(t *testing.T) {
 		}
 		w.expect("after the restarts", "3200.00", 4)
 		if counted := w.start(inDir).gauge("spent"); counted < w.feesPaid() {
-			w.t.Errorf("counted %g, paid %g", counted, w.feesPaid())
+			w.t.Errorf("counted %g, want at least the %g paid", counted, w.feesPaid())
 		}
 	})
 }
@@ -152,17 +152,17 @@ func TestResentTransactionCountsOnce(t *testing.T) {
 		w.wait(2 * time.Second)
 		w.stalled.Store(true)
 		var responses sync.Map
-		replay := func(c *call) answer {
+		replay := func(c *call) rpcResponse {
 			response, _ := responses.LoadOrStore(fmt.Sprintf("%s %s", c.Method, c.Params), c.pass())
-			first, _ := response.(answer)
+			first, _ := response.(rpcResponse)
 			return first
 		}
-		r := w.startIn(replay)
+		r := w.startWithRPC(replay)
 		r.give(row)
 		w.wait(busyInterval + time.Second)
 		w.lag.Store(int64(busyInterval + time.Second)) // a gap between blocks would empty the mempool
 		w.stalled.Store(false)
-		for _, server := range []weather{fine, replay, fine} {
+		for _, server := range []rpcHandler{passThrough, replay, passThrough} {
 			r.rpc.set(server)
 			global.Notify(r.wake)
 			w.wait(settle)
@@ -171,7 +171,7 @@ func TestResentTransactionCountsOnce(t *testing.T) {
 			w.t.Fatalf("want the same transaction twice:\n%s", r.log)
 		}
 		if got, want := r.gauge("spent"), w.feesPaid(); got != want {
-			w.t.Errorf("counted %g, paid %g", got, want)
+			w.t.Errorf("counted %g, want the %g paid", got, want)
 		}
 	})
 }

@@ -30,10 +30,10 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// The tests run relays in virtual time against go-ethereum's simulated chain, with a block each second.
-// A letter from a to e is a member, and "3abcd" is a term: three of four members.
+// The tests run relays in virtual time against go-ethereum's simulated chain, which mines a block every second.
+// The letters a to e name members, and a term is written like "3abcd": a quorum of three out of a, b, c and d.
 
-// The compiled contracts: the current one, and that of each release.
+// The paths of the compiled contracts, for the current version and for each release.
 const (
 	newContract   = "../../deploy/contracts/GossipPrice.json"
 	firstRelease  = "../../test/released/testdata/64e38eb/contracts/GossipPrice.json"
@@ -42,13 +42,13 @@ const (
 
 const (
 	testMaxAge = 90 // seconds
-	// settle is enough time for a price to arrive and be seen, in good weather.
+	// settle is long enough for a price to be mined and observed when there are no faults.
 	settle = 10 * time.Second
 )
 
 type chainOption = func(*node.Config, *ethconfig.Config)
 
-// world is a chain with the contract of a network.
+// world is a simulated chain with a network's contract deployed on it.
 type world struct {
 	t        *testing.T
 	backend  *backend
@@ -57,9 +57,9 @@ type world struct {
 	address  common.Address
 	contract *bind.BoundContract
 	owner    *bind.TransactOpts
-	payers   []signing.Key // with a coin each
-	stalled  atomic.Bool   // the chain makes no blocks
-	lag      atomic.Int64  // of the chain's clock, as a Duration
+	payers   []signing.Key // funded with 1 ETH each
+	stalled  atomic.Bool   // stops mining
+	lag      atomic.Int64  // how far the chain's clock is behind, as a Duration
 }
 
 // withEachContract runs a test with the current contract and with those of both releases.
@@ -74,7 +74,7 @@ func withEachContract(t *testing.T, test func(*world)) {
 	}
 }
 
-// with runs a test with one contract. It begins at noon, so that no day ends unless the test wants that.
+// with runs a test against one contract. Virtual time starts at noon, so that the day doesn't end unexpectedly.
 func with(t *testing.T, file string, test func(*world), options ...chainOption) {
 	t.Helper()
 	keys := keysOf(t, "fghi")
@@ -94,7 +94,7 @@ func with(t *testing.T, file string, test func(*world), options ...chainOption) 
 	})
 }
 
-// backend is a simulated chain. It runs outside the bubble of virtual time, and so must each call of it.
+// backend is a simulated chain. It runs outside the synctest bubble, and every call to it must too.
 type backend struct {
 	*simulated.Backend
 	raw   *rpc.Client
@@ -102,23 +102,23 @@ type backend struct {
 	done  chan struct{}
 }
 
-func newBackend(t *testing.T, rich []signing.Key, options []chainOption) *backend {
+func newBackend(t *testing.T, funded []signing.Key, options []chainOption) *backend {
 	t.Helper()
 	alloc := types.GenesisAlloc{}
-	for _, key := range rich {
+	for _, key := range funded {
 		alloc[common.Address(key.Address())] = types.Account{Balance: big.NewInt(params.Ether)}
 	}
-	todaysRules := func(_ *node.Config, chain *ethconfig.Config) {
+	currentRules := func(_ *node.Config, chain *ethconfig.Config) {
 		rules := *chain.Genesis.Config
-		rules.BogotaTime = nil // a fork to come, with other gas prices
+		rules.BogotaTime = nil // a future fork with different gas costs
 		chain.Genesis.Config = &rules
 	}
 	b := &backend{
-		Backend: simulated.NewBackend(alloc, append([]chainOption{todaysRules}, options...)...),
+		Backend: simulated.NewBackend(alloc, append([]chainOption{currentRules}, options...)...),
 		calls:   make(chan func()),
 		done:    make(chan struct{}),
 	}
-	// The simulated client embeds the real one, and hides its connection.
+	// The simulated client embeds the real one, but doesn't expose its connection.
 	client, _ := reflect.TypeAssert[*ethclient.Client](reflect.ValueOf(b.Client()).Field(0))
 	b.raw = client.Client()
 	go func() {
@@ -141,7 +141,7 @@ func (b *backend) outside(call func()) {
 }
 
 func (w *world) keepMining(ctx context.Context) {
-	global.Wait(ctx, time.Second/4) // a block never races with a step of the test
+	global.Wait(ctx, time.Second/4) // so that mining never races with a test step
 	for global.Wait(ctx, time.Second) {
 		if !w.stalled.Load() {
 			w.mine()
@@ -149,7 +149,7 @@ func (w *world) keepMining(ctx context.Context) {
 	}
 }
 
-// mine makes the block of this second. After a gap that block is empty, and so is the pool.
+// mine creates the block for the current second. After a gap, the block is empty and the mempool is cleared.
 func (w *world) mine() {
 	now := time.Now().Add(-time.Duration(w.lag.Load())).Unix()
 	gap := now - int64(w.head().Time)
@@ -177,13 +177,13 @@ func (w *world) head() *types.Header {
 	return head
 }
 
-// wait lets time pass.
+// wait advances virtual time, and lets all goroutines settle.
 func (w *world) wait(d time.Duration) {
 	global.Wait(w.t.Context(), d)
 	synctest.Wait()
 }
 
-// skip lets much time pass, with a single block at its end.
+// skip advances time quickly, by mining only one block at the end.
 func (w *world) skip(d time.Duration) {
 	w.stalled.Store(true)
 	w.wait(d - time.Second)
@@ -206,7 +206,7 @@ func (w *world) deploy(file string) {
 	w.wait(3 * time.Second)
 }
 
-// arguments returns a term as the contract takes it.
+// arguments converts a term to contract arguments.
 func (w *world) arguments(term string) (signers []common.Address, quorum uint8) {
 	parsed := parseTerm(w.t, term)
 	for _, member := range parsed.Members {
@@ -215,7 +215,7 @@ func (w *world) arguments(term string) (signers []common.Address, quorum uint8) 
 	return signers, uint8(parsed.Quorum)
 }
 
-// govern lets the owner call configure, revoke or schedule, and waits for the block.
+// govern calls configure, revoke or schedule as the owner, and waits for the block.
 func (w *world) govern(function, term string, last any) {
 	w.t.Helper()
 	signers, quorum := w.arguments(term)
@@ -229,7 +229,7 @@ func (w *world) configure(term string) {
 	w.govern("configure", term, uint32(testMaxAge))
 }
 
-// rowAt returns a price of ETH-USD of a round.
+// rowAt returns an ETH-USD price for a round, signed by the given members.
 func (w *world) rowAt(round time.Time, usd, signers string) consensus.Row {
 	w.t.Helper()
 	value, err := price.Parse(usd)
@@ -238,10 +238,10 @@ func (w *world) rowAt(round time.Time, usd, signers string) consensus.Row {
 	return signedBy(w.t, certificate.Row("test", "ETH-USD"), signers)
 }
 
-// row returns a price of ETH-USD of this moment.
+// row returns an ETH-USD price for the current time.
 func (w *world) row(usd string) consensus.Row { return w.rowAt(time.Now(), usd, "abc") }
 
-// rows returns the prices of one certificate of this moment, from a price on.
+// rows returns one certificate's rows for the current time, with prices counting up from the given value.
 func (w *world) rows(from int, pairs []price.Pair) []consensus.Row {
 	rows := storetest.Rows(w.network.Certify(w.t, consensus.Round(time.Now().Unix()), from, pairs...), "test")
 	signatures := signedBy(w.t, rows[0], "abc").SignData
@@ -251,7 +251,7 @@ func (w *world) rows(from int, pairs []price.Pair) []consensus.Row {
 	return rows
 }
 
-// latest returns the price of a pair that readers get, or "none".
+// latest returns the price that the contract's readers see for a pair, or "none".
 func (w *world) latest(pair price.Pair) string {
 	var latest struct{ Price, Round, ObservedAt *big.Int }
 	if err := w.contract.Call(nil, &[]any{&latest}, "latest", string(pair)); err != nil {
@@ -260,7 +260,7 @@ func (w *world) latest(pair price.Pair) string {
 	return new(big.Rat).SetFrac(latest.Price, big.NewInt(params.Ether)).FloatString(2)
 }
 
-// paid returns how many transactions of all relays were mined.
+// paid returns the number of mined transactions across all relays.
 func (w *world) paid() int {
 	sum := 0
 	for _, key := range w.payers {
@@ -271,15 +271,15 @@ func (w *world) paid() int {
 	return sum
 }
 
-// expect says which price of ETH-USD the contract has, and for how many transactions.
+// expect checks the contract's ETH-USD price and the number of mined transactions.
 func (w *world) expect(when, usd string, paid int) {
 	w.t.Helper()
 	if got := w.latest("ETH-USD"); got != usd || w.paid() != paid {
-		w.t.Errorf("%s: the contract has %s for %d transactions, want %s for %d", when, got, w.paid(), usd, paid)
+		w.t.Errorf("%s: price = %s after %d transactions, want %s after %d", when, got, w.paid(), usd, paid)
 	}
 }
 
-// deliver gives relays a price of this moment, and waits for it to arrive.
+// deliver gives the relays a current price, and waits long enough for it to be mined.
 func (w *world) deliver(usd string, relays ...*running) {
 	w.t.Helper()
 	row := w.row(usd)

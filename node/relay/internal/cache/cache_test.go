@@ -51,7 +51,7 @@ func (f fixture) prices() []cache.Price {
 	return prices
 }
 
-func TestRowsThatDoNotHold(t *testing.T) {
+func TestAddRejectsInvalidRows(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	for want, change := range map[string]func(*consensus.Row){
@@ -67,12 +67,12 @@ func TestRowsThatDoNotHold(t *testing.T) {
 		change(&row)
 		_, err := f.Add("node", row, at(100))
 		if _, heard := f.Of("ETH-USD"); heard || !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%v, want %q", err, want)
+			t.Errorf("Add: error = %v, pair recorded = %t, want %q and nothing recorded", err, heard, want)
 		}
 	}
 }
 
-func TestOnlyPastRoundsOutdate(t *testing.T) {
+func TestFutureRoundDoesNotBlockCurrentRounds(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	got := []bool{f.add(9000, 100), f.add(100, 100), f.add(100, 100), f.add(99, 100), f.add(101, 101)}
@@ -81,7 +81,7 @@ func TestOnlyPastRoundsOutdate(t *testing.T) {
 	}
 }
 
-func TestDeadlines(t *testing.T) {
+func TestSetTimingUpdatesDeadlinesAndPrunes(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.add(100, 100)
@@ -96,11 +96,11 @@ func TestDeadlines(t *testing.T) {
 	}
 	f.SetTiming(at(135), at(135), deliveryTime)
 	if prices := f.prices(); len(prices) != 2 || prices[0].Round() != 110 {
-		t.Errorf("want the last late price and its successor: %v", prices)
+		t.Errorf("prices = %v, want rounds 110 (the last overdue one) and 120", prices)
 	}
 }
 
-// A chain that is far behind still finds a price every few rounds.
+// A chain whose clock is far behind must still find a usable price every few rounds.
 func TestManyRoundsAreThinnedOut(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
@@ -109,11 +109,11 @@ func TestManyRoundsAreThinnedOut(t *testing.T) {
 	}
 	prices := f.prices()
 	if len(prices) != 32 || prices[0].Round() != 100 || prices[31].Round() != 200 {
-		t.Fatalf("%d prices from round %d on", len(prices), prices[0].Round())
+		t.Fatalf("got %d prices starting at round %d, want 32 from round 100 to 200", len(prices), prices[0].Round())
 	}
 	for i, p := range prices[1:] {
 		if gap := p.Round() - prices[i].Round(); gap > 6 {
-			t.Errorf("a gap of %d rounds", gap)
+			t.Errorf("gap before round %d = %d, want at most 6", p.Round(), gap)
 		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestWords(t *testing.T) {
+func TestRPCErrorMessagesAreClassified(t *testing.T) {
 	t.Parallel()
 	classify := func(err error) string {
 		switch {
@@ -44,7 +44,7 @@ func TestWords(t *testing.T) {
 	} {
 		for _, message := range messages {
 			if got := classify(errors.New(message)); got != want {
-				t.Errorf("%q is %s, want %s", message, got, want)
+				t.Errorf("classify(%q) = %s, want %s", message, got, want)
 			}
 		}
 	}
