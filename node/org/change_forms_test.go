@@ -13,11 +13,11 @@ import (
 	"github.com/gossip-price/gossip-price/node/org"
 )
 
-// However the roster is written, a change ends the member that it names and no neighbour.
-func TestChangeOfAnySpelling(t *testing.T) {
+// Whatever the roster's syntax, a change removes the member it names and leaves the adjacent entries alone.
+func TestChangeHandlesAnyRosterSyntax(t *testing.T) {
 	t.Parallel()
 	o := newOrg(t, 4)
-	change(t, o.Dir, request("", "", 4)) // replaces the list of network.env
+	change(t, o.Dir, request("", "", 4)) // replaces the signer list in network.env
 	rapid.Check(t, func(r *rapid.T) {
 		form := rapid.SampledFrom([]string{
 			"ADDRESS,", `"ADDRESS" `, "ADDRESS NAME; ", "NAME: ADDRESS\r", "ADDRESS,NAME\r\n", "ADDRESS # NAME\r",
@@ -40,12 +40,12 @@ func TestChangeOfAnySpelling(t *testing.T) {
 		want, _ := roster.Parse(strings.NewReader(plain+partner), 3)
 		got := readRoster(t, o.Dir)
 		if !got.At(noon()).Equal(want.At(noon())) || len(got.At(morning()).Members) != 4 {
-			r.Fatalf("%q became:\n%s", text, read(t, o.Dir)["roster.txt"])
+			r.Fatalf("roster %q became:\n%s\nwant %s replaced by partner at noon", text, read(t, o.Dir)["roster.txt"], word)
 		}
 	})
 }
 
-func TestCancelKeepsTypedDate(t *testing.T) {
+func TestCancelRestoresManuallyEnteredEndDate(t *testing.T) {
 	t.Parallel()
 	dir := newOrg(t, 4).Dir
 	replace(t, dir, "roster.txt", " # node1", ",Acme Labs,until=2027-01-01 17:40")
@@ -55,8 +55,9 @@ func TestCancelKeepsTypedDate(t *testing.T) {
 	wantText(t, read(t, dir)["roster.txt"], " until=2027-01-01T17:40:00Z # Acme Labs\n")
 }
 
-// Without its comments, each env file has a variable right behind the byte order mark.
-func TestFolderSavedOnWindows(t *testing.T) {
+// The files get a byte order mark and CRLF line endings. Comments are stripped so that a variable directly follows
+// the byte order mark.
+func TestChangeReadsFilesSavedOnWindows(t *testing.T) {
 	t.Parallel()
 	dir := newOrg(t, 4).Dir
 	before := read(t, dir)
@@ -69,7 +70,7 @@ func TestFolderSavedOnWindows(t *testing.T) {
 	outcome := change(t, dir, request("node5", "", 0))
 	network := settings(t, before["network.env"])["GP_NETWORK"]
 	if outcome.Name != network || outcome.Members[0].File != "node1.env" || len(outcome.Warnings) > 0 {
-		t.Errorf("%+v", outcome)
+		t.Errorf("outcome = %+v, want network %s, node1.env as the first member's file, and no warnings", outcome, network)
 	}
 	got := settings(t, read(t, dir)["node5.env"])
 	want := settings(t, before["node1.env"])
@@ -79,7 +80,7 @@ func TestFolderSavedOnWindows(t *testing.T) {
 	}
 }
 
-func TestListOfAnyFormIsReplaced(t *testing.T) {
+func TestChangeReplacesSignerListInAnyFormat(t *testing.T) {
 	t.Parallel()
 	for _, form := range []string{`%s;%s;%s`, ` "%s %s %s"`, `'["%s", "%s", "%s"]'`, "\"%s,\n%s,\n%s,\n\""} {
 		o := newOrg(t, 3)
@@ -90,7 +91,7 @@ func TestListOfAnyFormIsReplaced(t *testing.T) {
 	}
 }
 
-// Without these lines the new node would start in another network, and with a price store of its own.
+// Without the _FILE settings, the new node would join a different network and use its own database.
 func TestNewNodeInheritsSecretFiles(t *testing.T) {
 	t.Parallel()
 	dir := newOrg(t, 4).Dir

@@ -7,7 +7,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/org"
 )
 
-// These tests make a change while a later one is pending, as after the theft of a key.
+// These tests make a change while a later one is pending, as happens after a key is stolen.
 
 func cancellation(delay time.Duration) org.ChangeOptions {
 	return org.ChangeOptions{Cancel: true, At: noon().Add(delay)}
@@ -19,10 +19,10 @@ func TestRemovedKeyIsNotReused(t *testing.T) {
 	change(t, dir, delayed(request("node5", "", 0), time.Hour))
 	change(t, dir, request("", "node5", 0))
 	change(t, dir, cancellation(time.Hour))
-	_ = refuse(t, dir, request("node5", "", 0), "a new key needs a new name")
+	_ = expectRejected(t, dir, request("node5", "", 0), "a new key needs a new name")
 }
 
-func TestCancelInEitherOrder(t *testing.T) {
+func TestPendingChangesCancelInEitherOrder(t *testing.T) {
 	t.Parallel()
 	for _, order := range [][]time.Duration{{0, time.Hour}, {time.Hour, 0}} {
 		dir := newOrg(t, 5).Dir
@@ -32,14 +32,14 @@ func TestCancelInEitherOrder(t *testing.T) {
 			change(t, dir, cancellation(delay))
 		}
 		if len(readRoster(t, dir).Periods()) != 1 {
-			t.Errorf("%v: a change is left:\n%s", order, read(t, dir)["roster.txt"])
+			t.Errorf("cancelling in order %v left a change, want none:\n%s", order, read(t, dir)["roster.txt"])
 		}
 	}
 }
 
-func TestLaterChangeIsInTheWay(t *testing.T) {
+func TestConflictWithLaterChangeSuggestsCancel(t *testing.T) {
 	t.Parallel()
 	dir := newOrg(t, 4).Dir
 	change(t, dir, delayed(request("", "", 4), time.Hour))
-	_ = refuse(t, dir, request("", "node1", 3), "--cancel 2026-12-24T13:00:00Z")
+	_ = expectRejected(t, dir, request("", "node1", 3), "--cancel 2026-12-24T13:00:00Z")
 }

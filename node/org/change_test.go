@@ -25,7 +25,7 @@ const partner = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 func noon() time.Time    { return time.Date(2026, 12, 24, 12, 0, 0, 0, time.UTC) }
 func morning() time.Time { return noon().Add(-3 * time.Hour) }
 
-// request returns a change at noon. add and remove have words with blanks between them.
+// request returns a change that takes effect at noon. add and remove are space-separated lists.
 func request(add, remove string, quorum int) org.ChangeOptions {
 	return org.ChangeOptions{
 		Add:    strings.Fields(add),
@@ -40,7 +40,7 @@ func delayed(o org.ChangeOptions, delay time.Duration) org.ChangeOptions {
 	return o
 }
 
-func TestChangeKeepsEdits(t *testing.T) {
+func TestChangePreservesManualEdits(t *testing.T) {
 	t.Parallel()
 	o := newOrg(t, 4)
 	const before = "\ufeff%s\t# node1, Berlin\r\n\n# ours\n%s # node2\n  %s\n%s #node4"
@@ -60,41 +60,41 @@ func TestChangeKeepsEdits(t *testing.T) {
 	wantText(t, compose, `["node5:/data", "./.roster:/roster:ro"]`+"\n\n# ours\nnetworks:\n  ours:\n")
 	wantText(t, compose, "\n  node4:\n  node5:\n")
 	if strings.Contains(compose, "partner") || files["partner.env"] != "" {
-		t.Error("a party with its own key has got files")
+		t.Error("partner has a Compose service or an env file, want neither for a member with its own key")
 	}
 	modes := map[string]fs.FileMode{"node5.env": 0o600, "roster.txt": 0o600, ".roster/roster.txt": 0o644}
 	for name, mode := range modes {
 		info, err := os.Stat(filepath.Join(o.Dir, name))
 		if err != nil || info.Mode() != mode {
-			t.Errorf("%s: want mode %v: %v", name, mode, err)
+			t.Errorf("%s: stat = %v, %v, want mode %v", name, info, err, mode)
 		}
 	}
 }
 
-// It sets the environment, so it does not run in parallel.
-func TestNewNodeLoads(t *testing.T) {
+// This test sets environment variables, so it can't run in parallel.
+func TestAddedNodeLoadsItsSettingsAsMember(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	dir := newOrg(t, 4).Dir
 	shared := settings(t, read(t, dir)["network.env"])
 	outcome := change(t, dir, request("node5", "", 0))
 	files := read(t, dir)
-	// docker-compose restarts all nodes if a variable changes that its file does not override.
+	// Compose restarts every node when a variable changes, unless the Compose file overrides that variable.
 	shared["GP_SIGNERS"] = "/etc/gossip-price/roster.txt"
 	if !maps.Equal(shared, settings(t, files["network.env"])) {
-		t.Errorf("network.env:\n%s", files["network.env"])
+		t.Errorf("network.env:\n%s\nwant the settings %v", files["network.env"], shared)
 	}
 	own := settings(t, files["node5.env"])
 	shown, _ := json.Marshal(outcome)
 	for name, other := range settings(t, files["node1.env"]) {
 		if (own[name] == other) == (name == "GP_PRIVATEKEY") || strings.Contains(string(shown), own[name]) {
-			t.Errorf("%s of node5 is wrong, or is shown", name)
+			t.Errorf("%s: want node5 to share every secret but its key with node1, and none in the outcome %s", name, shown)
 		}
 	}
 	maps.Copy(shared, own)
 	shared["GP_SIGNERS"] = filepath.Join(dir, "roster.txt")
 	cfg, err := load(t, shared)
 	if err != nil || !cfg.Roster.At(noon()).Has(cfg.PrivateKey.Address()) {
-		t.Errorf("node5 is not a member: %v", err)
+		t.Errorf("load node5's settings: error = %v, want no error and a key that is in the roster at noon", err)
 	}
 }
 
@@ -108,15 +108,15 @@ func TestNewNodeGetsItsOwnRole(t *testing.T) {
 		outcome.Added[0].DatabaseRole, outcome.Removed[0].DatabaseRole, outcome.Removed[1].DatabaseRole,
 	}
 	if !slices.Equal(roles, []string{"acme_node5", "acme_node1", ""}) {
-		t.Errorf("roles %q", roles)
+		t.Errorf("database roles = %q, want acme_node5, acme_node1 and none", roles)
 	}
 	want := regexp.MustCompile(`URL='postgres://acme_node5:\w{26}@db1:1,db2/prices\?a=b&c=d'\n`)
 	if file := read(t, dir)["node5.env"]; !want.MatchString(file) {
-		t.Errorf("node5.env:\n%s", file)
+		t.Errorf("node5.env:\n%s\nwant a match for %s", file, want)
 	}
 }
 
-func TestQuorumOfChange(t *testing.T) {
+func TestChangeChoosesQuorumAndWarnsOfRisks(t *testing.T) {
 	t.Parallel()
 	dir := newOrg(t, 4).Dir
 	for _, step := range []struct {
@@ -134,13 +134,14 @@ func TestQuorumOfChange(t *testing.T) {
 		outcome := change(t, dir, step.options)
 		written := readRoster(t, dir).At(outcome.At).Quorum
 		if written != step.quorum || outcome.Quorum != written {
-			t.Errorf("%+v: quorum %d, written %d", step, outcome.Quorum, written)
+			t.Errorf("%+v: quorum = %d in the outcome and %d in the roster, want %d",
+				step.options, outcome.Quorum, written, step.quorum)
 		}
 		wantText(t, fmt.Sprint(outcome.Warnings), step.warning)
 	}
 }
 
-func TestFirstRound(t *testing.T) {
+func TestChangeStartsAtRoundBoundary(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		interval string
@@ -159,12 +160,12 @@ func TestFirstRound(t *testing.T) {
 		replace(t, o.Dir, "network.env", "=10m", "="+c.interval)
 		outcome, err := org.Change(o, noon().Add(-c.toNoon))
 		if err != nil || outcome.FirstRound.Format(time.TimeOnly) != c.want {
-			t.Errorf("%+v: %s, %v", c, outcome.FirstRound, err)
+			t.Errorf("%+v: first round = %s, %v, want %s", c, outcome.FirstRound, err, c.want)
 		}
 	}
 }
 
-func TestChangeRefused(t *testing.T) {
+func TestChangeRejectsInvalidOptions(t *testing.T) {
 	t.Parallel()
 	o := newOrg(t, 4)
 	write(t, o.Dir, "notes.env", "")
@@ -192,14 +193,14 @@ func TestChangeRefused(t *testing.T) {
 		"cannot be combined":       {Cancel: true, At: noon(), Quorum: 3},
 		"12:00:00Z the quorum":     delayed(request("", "node1 node2", 0), -time.Hour),
 	} {
-		err := refuse(t, o.Dir, options, want)
+		err := expectRejected(t, o.Dir, options, want)
 		if !errors.Is(err, global.ErrUsage) {
-			t.Errorf("%s: no error of usage: %v", want, err)
+			t.Errorf("%s: error = %v, want a usage error", want, err)
 		}
 	}
 }
 
-func TestFolderRefused(t *testing.T) {
+func TestChangeRejectsInconsistentDirectory(t *testing.T) {
 	t.Parallel()
 	for want, fault := range map[string]struct{ file, old, text string }{
 		"different members":     {"network.env", "GP_SIGNERS=", "GP_SIGNERS=" + partner + ","},
@@ -216,12 +217,12 @@ func TestFolderRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		replace(t, dir, fault.file, fault.old, fault.text)
-		_ = refuse(t, dir, request("node5", "", 0), want)
+		_ = expectRejected(t, dir, request("node5", "", 0), want)
 	}
-	_ = refuse(t, t.TempDir(), request("node5", "", 0), "is not a directory created by 'org new'")
+	_ = expectRejected(t, t.TempDir(), request("node5", "", 0), "is not a directory created by 'org new'")
 }
 
-// The last file can't be written, because a broken link is in the place of its folder.
+// The last write fails, because a broken symlink is where the file's directory should be.
 func TestFailedWriteIsUndone(t *testing.T) {
 	t.Parallel()
 	o := request("node5", "node1", 0)
@@ -236,11 +237,11 @@ func TestFailedWriteIsUndone(t *testing.T) {
 	wantText(t, fmt.Sprint(err), "write .roster/roster.txt")
 	err = os.Remove(link)
 	if err != nil || !maps.Equal(before, read(t, o.Dir)) {
-		t.Errorf("the folder has changed: %v", err)
+		t.Errorf("the directory was not restored after the failed write (removing the symlink: %v)", err)
 	}
 }
 
-func TestNoChangeIsLost(t *testing.T) {
+func TestConcurrentChangesAreNotLost(t *testing.T) {
 	t.Parallel()
 	dir := newOrg(t, 4).Dir
 	errs := make([]error, 8)
@@ -255,7 +256,7 @@ func TestNoChangeIsLost(t *testing.T) {
 	all.Wait()
 	made := len(slices.DeleteFunc(errs, func(err error) bool { return err != nil }))
 	if members := len(readRoster(t, dir).At(noon()).Members); made == 0 || members != 4+made {
-		t.Errorf("%d members after %d changes", members, made)
+		t.Errorf("members = %d after %d successful changes, want %d and at least one change", members, made, 4+made)
 	}
 }
 
@@ -268,18 +269,18 @@ func TestPlanWritesNothing(t *testing.T) {
 	outcome := change(t, dir, o)
 	shown, _ := json.Marshal(outcome)
 	if outcome.Applied || strings.Count(string(shown), `"0x`) != 4 || !maps.Equal(before, read(t, dir)) {
-		t.Errorf("it has written, or shows the address of a key that nobody has: %s", shown)
+		t.Errorf("outcome = %s, want it unapplied, with only the 4 existing addresses, and no file changed", shown)
 	}
 }
 
-func TestCancel(t *testing.T) {
+func TestCancelRestoresRosterAndAllowsRedo(t *testing.T) {
 	t.Parallel()
 	dir := newOrg(t, 5).Dir
 	change(t, dir, delayed(request("coming", "node1", 3), time.Hour))
 	before := read(t, dir)["roster.txt"]
 	o := request("node6", "node1 node2 coming", 0)
 	if removed := change(t, dir, o).Removed; len(removed) != 3 {
-		t.Errorf("removed %v", removed)
+		t.Errorf("removed = %v, want 3 members", removed)
 	}
 	changed := read(t, dir)
 	change(t, dir, org.ChangeOptions{Cancel: true, At: noon()})
@@ -288,12 +289,12 @@ func TestCancel(t *testing.T) {
 	}
 	change(t, dir, o)
 	if !maps.Equal(changed, read(t, dir)) {
-		t.Error("the same change gives another key or other files the second time")
+		t.Error("repeating the cancelled change produced different files, want the same key and files")
 	}
 }
 
-// After its first change, a folder of the first release starts its nodes as a new one does.
-func TestReleasedFolder(t *testing.T) {
+// After its first change, a directory created by the first release starts its nodes the same way as a new one.
+func TestChangeUpgradesFirstReleaseDirectory(t *testing.T) {
 	t.Parallel()
 	released := releasedOrg(t)
 	fresh := newOrg(t, 4).Dir
@@ -301,19 +302,20 @@ func TestReleasedFolder(t *testing.T) {
 	second := change(t, released, request("", "", 3))
 	ofFresh := change(t, fresh, request("node5", "node1", 4))
 	if !first.RestartLocal || !first.RestartMachines || second.RestartLocal || second.RestartMachines {
-		t.Errorf("want one restart: %+v\n%+v", first, second)
+		t.Errorf("first change: %+v\nsecond change: %+v\nwant only the first to require restarts", first, second)
 	}
 	if ofFresh.RestartLocal {
-		t.Error("a new folder needs a restart")
+		t.Error("RestartLocal = true for a new directory, want false")
 	}
-	// A change of members leaves limits and the database's rights alone: new ones would restart containers.
+	// A roster change leaves resource limits and container privileges alone, because changing them would restart
+	// the containers.
 	const limits = `(?m)^ +mem_limit:.*\n|^    (?:user|read_only|cap_drop|security_opt|tmpfs):.*\n` +
 		`|^    environment: \{PGDATA.*\n|^    depends_on:\n      db-volume:.*\n\n  db-volume:.*\n(?:    .*\n)+`
 	incidental := regexp.MustCompile(limits + `|^#.*\n|#.*|image:.*|/p2p/\w+|:\?[^}]*`)
 	for _, name := range []string{"docker-compose.yaml", "local.sh"} {
 		got := incidental.ReplaceAllString(read(t, released)[name], "")
 		if got != incidental.ReplaceAllString(read(t, fresh)[name], "") {
-			t.Errorf("%s:\n%s", name, got)
+			t.Errorf("%s:\n%s\nwant:\n%s", name, got, incidental.ReplaceAllString(read(t, fresh)[name], ""))
 		}
 	}
 }
@@ -340,7 +342,7 @@ func TestChangeIgnoresComments(t *testing.T) {
 				}
 			}
 			if warnings := change(t, dir, request("node5", "", 0)).Warnings; len(warnings) > 0 {
-				t.Errorf("release %q: %q", release, warnings)
+				t.Errorf("release %q: warnings = %q, want none", release, warnings)
 			}
 			results[i] = map[string]string{}
 			for _, name := range edited {
@@ -353,7 +355,7 @@ func TestChangeIgnoresComments(t *testing.T) {
 	}
 }
 
-func TestUnknownComposeFileStays(t *testing.T) {
+func TestChangeLeavesCustomizedComposeFileAlone(t *testing.T) {
 	t.Parallel()
 	for old, edited := range map[string]string{
 		"\n  ":           "\n    ",
@@ -368,29 +370,30 @@ func TestUnknownComposeFileStays(t *testing.T) {
 		before := read(t, dir)["docker-compose.yaml"]
 		outcome := change(t, dir, request("node5", "", 0))
 		if len(outcome.Warnings) != 1 || read(t, dir)["docker-compose.yaml"] != before {
-			t.Errorf("%q: changed, or the warnings are %q", edited, outcome.Warnings)
+			t.Errorf("edit %q: warnings = %q, want one warning and an unchanged Compose file", edited, outcome.Warnings)
 		}
 	}
 }
 
-// network.env loses its list, so the nodes of such a script would not start again.
-func TestUnknownScriptIsNamed(t *testing.T) {
+// The change removes the signer list from network.env, so nodes started by a customized local.sh would fail to
+// start again.
+func TestChangeWarnsAboutCustomizedScript(t *testing.T) {
 	t.Parallel()
 	dir := releasedOrg(t)
 	replace(t, dir, "local.sh", "\nGP_DATADIR=", "\nexport GP_DATADIR=")
 	outcome := change(t, dir, request("node5", "", 0))
 	wantText(t, fmt.Sprint(outcome.Warnings), "GP_ROSTERFILE=$PWD/roster.txt")
 	if !change(t, dir, request("node6", "", 0)).RestartLocal {
-		t.Error("its nodes are said to need no restart")
+		t.Error("RestartLocal = false with a customized local.sh, want true")
 	}
 }
 
-// A change that is killed before its last file has reached roster.txt, but not the containers.
-func TestInterruptedChange(t *testing.T) {
+// A change that was killed before its last write has updated roster.txt, but not the containers' copy.
+func TestStaleLockExplainsHowToRecover(t *testing.T) {
 	t.Parallel()
 	dir := newOrg(t, 4).Dir
 	write(t, dir, ".change.lock", "")
-	_ = refuse(t, dir, request("", "node1", 0), "copy roster.txt to .roster/roster.txt")
+	_ = expectRejected(t, dir, request("", "node1", 0), "copy roster.txt to .roster/roster.txt")
 }
 
 func change(t *testing.T, dir string, o org.ChangeOptions) org.Outcome {
@@ -403,15 +406,15 @@ func change(t *testing.T, dir string, o org.ChangeOptions) org.Outcome {
 	return outcome
 }
 
-// refuse checks that a change fails with a text, and leaves the folder as it is.
-func refuse(t *testing.T, dir string, o org.ChangeOptions, want string) error {
+// expectRejected checks that a change fails with an error containing want, and modifies no files.
+func expectRejected(t *testing.T, dir string, o org.ChangeOptions, want string) error {
 	t.Helper()
 	before := read(t, dir)
 	o.Dir = dir
 	_, err := org.Change(o, morning())
 	wantText(t, fmt.Sprint(err), want)
 	if !maps.Equal(before, read(t, dir)) {
-		t.Errorf("%s: the folder has changed", want)
+		t.Errorf("%s: the rejected change modified the directory", want)
 	}
 	return err
 }

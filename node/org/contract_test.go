@@ -8,7 +8,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/org"
 )
 
-func TestContract(t *testing.T) {
+func TestChangeSaysWhenToConfigureContract(t *testing.T) {
 	t.Parallel()
 	const twoDates = "[[--add a --add b=" + partner + " --quorum 7 --at 2026-12-24T12:00:00Z] " +
 		"[--remove node1 --remove node2 --quorum 5 --at 2026-12-25T12:00:00Z]]"
@@ -28,18 +28,19 @@ func TestContract(t *testing.T) {
 	} {
 		got := change(t, newOrg(t, c.nodes).Dir, c.options).Contract
 		if !got.After.Equal(c.after) || !got.Before.Equal(c.before) || (got.Obstacle == "") != (c.twoDates == "") {
-			t.Errorf("%s: %+v", name, got)
+			t.Errorf("%s: contract advice = %+v, want after %v, before %v, two dates %q",
+				name, got, c.after, c.before, c.twoDates)
 		}
 		wantText(t, fmt.Sprint(got.TwoDates), c.twoDates)
 	}
 }
 
-func TestLaterChangeBoundsConfigure(t *testing.T) {
+func TestLaterChangeSetsConfigureDeadline(t *testing.T) {
 	t.Parallel()
 	dir := newOrg(t, 4).Dir
 	later := change(t, dir, delayed(request("a", "", 0), time.Hour))
 	got := change(t, dir, request("", "", 4)).Contract
 	if !got.After.Equal(noon()) || !got.Before.Equal(later.FirstRound) {
-		t.Errorf("%+v", got)
+		t.Errorf("contract advice = %+v, want after %v and before %v", got, noon(), later.FirstRound)
 	}
 }

@@ -20,12 +20,12 @@ import (
 	"github.com/gossip-price/gossip-price/node/org"
 )
 
-func TestFilesAndModes(t *testing.T) {
+func TestNewCreatesFilesWithPrivateModes(t *testing.T) {
 	t.Parallel()
 	o := newOrg(t, 3)
 	info, err := os.Stat(o.Dir)
 	if err != nil || info.Mode() != fs.ModeDir|0o700 {
-		t.Errorf("folder: %v, %v", info.Mode(), err)
+		t.Errorf("directory mode = %v, %v, want drwx------", info.Mode(), err)
 	}
 	entries, err := os.ReadDir(o.Dir)
 	if err != nil {
@@ -39,7 +39,7 @@ func TestFilesAndModes(t *testing.T) {
 			want = fs.ModeDir | 0o755
 		}
 		if info, err := e.Info(); err != nil || info.Mode() != want {
-			t.Errorf("%s: %v, %v", e.Name(), info.Mode(), err)
+			t.Errorf("%s: mode = %v, %v, want %v", e.Name(), info.Mode(), err, want)
 		}
 	}
 	want := []string{
@@ -47,20 +47,20 @@ func TestFilesAndModes(t *testing.T) {
 		"local.sh", "migrate.env", "network.env", "node1.env", "node2.env", "node3.env", "roster.txt",
 	}
 	if !slices.Equal(names, want) {
-		t.Errorf("made %v, want %v", names, want)
+		t.Errorf("files = %v, want %v", names, want)
 	}
 	above, err := os.ReadDir(filepath.Dir(o.Dir))
 	if err != nil || len(above) != 1 {
-		t.Errorf("beside the folder: %v, %v", above, err)
+		t.Errorf("parent directory = %v, %v, want only the new directory", above, err)
 	}
 }
 
-// Two thirds plus one, whatever the number of nodes: two quorums share more nodes than may lie.
-func TestQuorum(t *testing.T) {
+// With a quorum of more than two thirds, any two quorums overlap in more nodes than can be Byzantine.
+func TestNewChoosesByzantineSafeQuorum(t *testing.T) {
 	t.Parallel()
 	for nodes, want := range map[int]int{org.MinNodes: 3, 4: 3, 5: 4, 6: 5, 7: 5, 10: 7, 16: 11, org.MaxNodes: 21} {
 		o := newOrg(t, nodes)
-		if liars := (nodes - 1) / 3; o.Quorum != want || 2*o.Quorum-nodes <= liars || len(o.Signers) != nodes {
+		if faulty := (nodes - 1) / 3; o.Quorum != want || 2*o.Quorum-nodes <= faulty || len(o.Signers) != nodes {
 			t.Errorf("%d nodes: quorum %d of %d signers, want %d", nodes, o.Quorum, len(o.Signers), want)
 		}
 	}
@@ -77,20 +77,21 @@ func TestRosterStatesQuorumUnlessItIsThree(t *testing.T) {
 	}
 }
 
-// Nothing of two organisations of one name is the same: no secret, and no name of compose, by which volumes are found.
-func TestNothingShared(t *testing.T) {
+// Two organisations with the same name share neither a secret nor the Compose project name, which identifies their
+// volumes.
+func TestSameNameOrganisationsShareNoSecrets(t *testing.T) {
 	t.Parallel()
 	one, other := read(t, newOrg(t, 4).Dir), read(t, newOrg(t, 4).Dir)
 	for _, own := range append(secretsOf(t, one), one[".env"]) {
 		for name, content := range other {
 			if strings.Contains(content, own) {
-				t.Errorf("%s has %q of another organisation", name, own)
+				t.Errorf("%s contains %q, which belongs to another organisation", name, own)
 			}
 		}
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestNewRejectsInvalidOptions(t *testing.T) {
 	t.Parallel()
 	parent := t.TempDir()
 	taken := filepath.Join(parent, "taken")
@@ -102,27 +103,27 @@ func TestRefused(t *testing.T) {
 		options org.Options
 		want    error
 	}{
-		"no name":       {org.Options{Nodes: 4, Dir: fresh}, global.ErrUsage},
-		"capitals":      {org.Options{Name: "Acme", Nodes: 4, Dir: fresh}, global.ErrUsage},
-		"long":          {org.Options{Name: strings.Repeat("a", 33), Nodes: 4, Dir: fresh}, global.ErrUsage},
-		"line feed":     {org.Options{Name: "acme\n", Nodes: 4, Dir: fresh}, global.ErrUsage},
-		"few nodes":     {org.Options{Name: "acme", Nodes: 2, Dir: fresh}, global.ErrUsage},
-		"many nodes":    {org.Options{Name: "acme", Nodes: 65, Dir: fresh}, global.ErrUsage},
-		"folder":        {org.Options{Name: "acme", Nodes: 4, Dir: taken}, fs.ErrExist},
-		"no parent":     {org.Options{Name: "acme", Nodes: 4, Dir: filepath.Join(fresh, "below")}, fs.ErrNotExist},
-		"working place": {org.Options{Name: "acme", Nodes: 4, Dir: "."}, fs.ErrExist},
+		"no name":           {org.Options{Nodes: 4, Dir: fresh}, global.ErrUsage},
+		"capitals":          {org.Options{Name: "Acme", Nodes: 4, Dir: fresh}, global.ErrUsage},
+		"long":              {org.Options{Name: strings.Repeat("a", 33), Nodes: 4, Dir: fresh}, global.ErrUsage},
+		"line feed":         {org.Options{Name: "acme\n", Nodes: 4, Dir: fresh}, global.ErrUsage},
+		"few nodes":         {org.Options{Name: "acme", Nodes: 2, Dir: fresh}, global.ErrUsage},
+		"many nodes":        {org.Options{Name: "acme", Nodes: 65, Dir: fresh}, global.ErrUsage},
+		"directory exists":  {org.Options{Name: "acme", Nodes: 4, Dir: taken}, fs.ErrExist},
+		"no parent":         {org.Options{Name: "acme", Nodes: 4, Dir: filepath.Join(fresh, "below")}, fs.ErrNotExist},
+		"working directory": {org.Options{Name: "acme", Nodes: 4, Dir: "."}, fs.ErrExist},
 	} {
 		o, err := org.New(c.options)
 		if !errors.Is(err, c.want) || o.Dir != "" {
-			t.Errorf("%s: %+v, %v, want %v", name, o, err, c.want)
+			t.Errorf("%s: New = %+v, %v, want the error %v", name, o, err, c.want)
 		}
 	}
 	if entries, err := os.ReadDir(parent); err != nil || len(entries) != 1 {
-		t.Errorf("left: %v, %v", entries, err)
+		t.Errorf("parent directory = %v, %v, want only the directory that existed before", entries, err)
 	}
 }
 
-// What New returns may be shown and logged: it holds no value of the secret files.
+// The result of New gets printed and logged, so it must not contain any value from the secret files.
 func TestOrganisationHasNoSecrets(t *testing.T) {
 	t.Parallel()
 	o := newOrg(t, 4)
@@ -136,20 +137,19 @@ func TestOrganisationHasNoSecrets(t *testing.T) {
 		files["local.sh"] + files[".env"] + files[".gitignore"]
 	for _, secret := range secretsOf(t, files) {
 		if strings.Contains(strings.ToLower(public), strings.ToLower(secret[:8])) {
-			t.Error("a secret is returned, or is in a file that is not secret")
+			t.Errorf("secret %.8s... appears in the result of New or in a public file", secret)
 		}
 	}
 }
 
-// TestSettingsLoad reads the settings as each node gets them: they are those that New has returned. It sets the
-// environment, so it does not run in parallel.
-func TestSettingsLoad(t *testing.T) {
+// This test loads the settings as each node would. It sets environment variables, so it can't run in parallel.
+func TestGeneratedSettingsMatchOrganisation(t *testing.T) {
 	o := newOrg(t, 4)
 	files := read(t, o.Dir)
 	t.Setenv("HOME", t.TempDir())
 	migration, err := load(t, settings(t, files["migrate.env"]))
 	if err != nil || migration.DatabaseURL == "" || migration.NodeDatabaseURL == "" {
-		t.Errorf("migrate: %v", err)
+		t.Errorf("load migrate.env: error = %v, want no error and both database URLs set", err)
 	}
 	for i, name := range []string{"node1", "node2", "node3", "node4", "bootstrap"} {
 		set := settings(t, files["network.env"])
@@ -161,21 +161,23 @@ func TestSettingsLoad(t *testing.T) {
 		}
 		if cfg.Network != o.Name || cfg.MinimumSignerCount != o.Quorum || !slices.Equal(cfg.Signers, o.Signers) ||
 			len(cfg.NetworkKey) != 32 {
-			t.Errorf("%s: network %s, quorum %d, signers %v, key of %d bytes",
-				name, cfg.Network, cfg.MinimumSignerCount, cfg.Signers, len(cfg.NetworkKey))
+			t.Errorf("%s: network %s, quorum %d, signers %v, key of %d bytes; want %s, %d, %v, 32",
+				name, cfg.Network, cfg.MinimumSignerCount, cfg.Signers, len(cfg.NetworkKey), o.Name, o.Quorum, o.Signers)
 		}
 		if name == "bootstrap" {
 			id, err := node.PeerID(cfg.PrivateKey)
 			if err != nil || id.String() != o.Bootstrap || !cfg.Bootstrap || len(cfg.BootstrapAddr) > 0 || cfg.DatabaseURL != "" {
-				t.Errorf("bootstrap node %s at %v, New says %s: %v", id, cfg.BootstrapAddr, o.Bootstrap, err)
+				t.Errorf("bootstrap node: ID %s (%v), peers %v; want ID %s in bootstrap mode, without peers or a database",
+					id, err, cfg.BootstrapAddr, o.Bootstrap)
 			}
 			continue
 		}
 		if cfg.Bootstrap || len(cfg.BootstrapAddr) != 1 || cfg.BootstrapAddr[0].ID.String() != o.Bootstrap || cfg.DatabaseURL == "" {
-			t.Errorf("%s has the bootstrap nodes %v", name, cfg.BootstrapAddr)
+			t.Errorf("%s: bootstrap peers = %v, want a regular node with a database and the single peer %s",
+				name, cfg.BootstrapAddr, o.Bootstrap)
 		}
 		if own := cfg.PrivateKey.Address(); own != o.Signers[i] || !strings.Contains(files["roster.txt"], own.String()+" # "+name) {
-			t.Errorf("%s signs as %s, New says %s", name, own, o.Signers[i])
+			t.Errorf("%s signs as %s, want %s, listed under that name in roster.txt", name, own, o.Signers[i])
 		}
 	}
 }
@@ -188,13 +190,13 @@ func load(t *testing.T, set map[string]string) (config.Config, error) {
 		delete(set, s.Name)
 	}
 	if len(set) > 0 {
-		t.Errorf("no settings of a node: %v", slices.Collect(maps.Keys(set)))
+		t.Errorf("unknown settings %v, want none", slices.Collect(maps.Keys(set)))
 	}
 	return config.Load()
 }
 
-// TestDatabasePasswords: the owner's goes to the database and the migration only, the nodes have one of their own.
-func TestDatabasePasswords(t *testing.T) {
+// Only the database and the migration get the owner's password. The nodes use a separate role.
+func TestNodesDoNotGetDatabaseOwnerPassword(t *testing.T) {
 	t.Parallel()
 	files := read(t, newOrg(t, 4).Dir)
 	migrate := settings(t, files["migrate.env"])
@@ -203,18 +205,19 @@ func TestDatabasePasswords(t *testing.T) {
 	nodePassword, _ := node.User.Password()
 	if ownerPassword == nodePassword || len(ownerPassword) < 26 || len(nodePassword) < 26 ||
 		owner.User.Username() == node.User.Username() {
-		t.Error("owner and nodes need passwords and names of their own")
+		t.Errorf("owner = %s, nodes = %s, want different users with different passwords of at least 26 characters",
+			owner, node)
 	}
 	db := settings(t, files["db.env"])
 	if db["POSTGRES_PASSWORD"] != ownerPassword || owner.Path != "/"+db["POSTGRES_DB"] {
-		t.Error("the migration logs in otherwise than the database says")
+		t.Errorf("migration URL = %s, want the password and database from db.env: %v", owner, db)
 	}
 	for name, content := range files {
 		if name != "db.env" && name != "migrate.env" && strings.Contains(content, ownerPassword) {
 			t.Errorf("%s has the owner's password", name)
 		}
 		if strings.HasPrefix(name, "node") && settings(t, content)["GP_DATABASEURL"] != migrate["GP_NODEDATABASEURL"] {
-			t.Errorf("%s has another database than the migration makes", name)
+			t.Errorf("%s: GP_DATABASEURL differs from GP_NODEDATABASEURL in migrate.env", name)
 		}
 	}
 }
@@ -223,21 +226,21 @@ func parse(t *testing.T, s string) *url.URL {
 	t.Helper()
 	u, err := url.Parse(s)
 	if err != nil || u.User == nil {
-		t.Fatalf("no URL of a database: %v", err)
+		t.Fatalf("parse %q: error = %v, want a database URL with a user", s, err)
 	}
 	return u
 }
 
-// TestOneOfManyWins makes the same folder at once: one organisation is there, whole, and only its maker gets no error.
-func TestOneOfManyWins(t *testing.T) {
+// Several callers create the same directory at once. Exactly one succeeds, and the directory holds its files.
+func TestConcurrentNewHasOneWinner(t *testing.T) {
 	t.Parallel()
-	const makers = 8
+	const callers = 8
 	parent := t.TempDir()
-	made, errs := make([]org.Organisation, makers), make([]error, makers)
+	created, errs := make([]org.Organisation, callers), make([]error, callers)
 	var all sync.WaitGroup
-	for i := range makers {
+	for i := range callers {
 		all.Go(func() {
-			made[i], errs[i] = org.New(org.Options{Name: "acme", Nodes: 3, Dir: filepath.Join(parent, "acme")})
+			created[i], errs[i] = org.New(org.Options{Name: "acme", Nodes: 3, Dir: filepath.Join(parent, "acme")})
 		})
 	}
 	all.Wait()
@@ -247,19 +250,19 @@ func TestOneOfManyWins(t *testing.T) {
 			continue
 		}
 		winners++
-		if roster := read(t, made[i].Dir)["roster.txt"]; !strings.Contains(roster, made[i].Signers[0].String()) {
-			t.Errorf("the roster %q has no %s", roster, made[i].Signers[0])
+		if roster := read(t, created[i].Dir)["roster.txt"]; !strings.Contains(roster, created[i].Signers[0].String()) {
+			t.Errorf("roster = %q, want it to contain %s", roster, created[i].Signers[0])
 		}
 	}
 	if winners != 1 {
-		t.Errorf("%d made it: %v", winners, errs)
+		t.Errorf("%d callers succeeded, want 1; errors: %v", winners, errs)
 	}
 	if entries, err := os.ReadDir(parent); err != nil || len(entries) != 1 {
-		t.Errorf("left: %v, %v", entries, err)
+		t.Errorf("parent directory = %v, %v, want only the winner's directory", entries, err)
 	}
 }
 
-// newOrg makes an organisation in a folder of its own.
+// newOrg creates an organisation in a temporary directory.
 func newOrg(t *testing.T, nodes int) org.Organisation {
 	t.Helper()
 	o, err := org.New(org.Options{Name: "acme", Nodes: nodes, Dir: filepath.Join(t.TempDir(), "acme")})
@@ -269,7 +272,7 @@ func newOrg(t *testing.T, nodes int) org.Organisation {
 	return o
 }
 
-// read returns the files of a folder by name.
+// read returns the contents of all files under dir, by relative path.
 func read(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
@@ -293,7 +296,8 @@ func read(t *testing.T, dir string) map[string]string {
 	return files
 }
 
-// settings returns the variables of a settings file, as a shell and as compose read it: values need no quotes.
+// settings parses an env file. It fails the test if a value needs quoting, because a shell and Compose could then
+// read it differently.
 func settings(t *testing.T, content string) map[string]string {
 	t.Helper()
 	set := make(map[string]string)
@@ -304,7 +308,7 @@ func settings(t *testing.T, content string) map[string]string {
 		}
 		name, value, ok := strings.Cut(line, "=")
 		if !ok || strings.ContainsAny(value, " \t'\"\\$`;&|<>()#~*[") {
-			t.Errorf("a shell or compose reads this line otherwise: %s", line)
+			t.Errorf("line %q is not a plain NAME=value, so a shell and Compose may read it differently", line)
 		}
 		set[name] = value
 	}
@@ -321,7 +325,7 @@ func secretsOf(t *testing.T, files map[string]string) (found []string) {
 		}
 	}
 	if len(found) != 5+5+1+6 {
-		t.Fatalf("%d secrets found", len(found))
+		t.Fatalf("found %d secrets, want 17", len(found))
 	}
 	return found
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// Signer is a KMS in memory. Like a real one, it uses random nonces and returns DER with a high or low s.
+// Signer is an in-memory KMS. Like a real one, it uses random nonces and returns DER with a high or low s.
 type Signer struct {
 	Key    signing.Key
 	Delay  atomic.Int64 // per signature, in nanoseconds

@@ -23,11 +23,11 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// TestMovedMember moves p1 in a network of four members with a quorum of three. p1 and p2 are public and
-// serve as the bootstrap nodes. n3 and n4 are behind NAT, so they have to learn p1's new address from p2.
+// This test moves p1 in a network of four members with a quorum of three. p1 and p2 are public and serve as the
+// bootstrap nodes. n3 and n4 are behind NAT, so they have to learn p1's new address from p2.
 //
 // To mix releases, set TEST_PROGRAM_p1, TEST_PROGRAM_p2 and so on to the path of another build.
-func TestMovedMember(t *testing.T) {
+func TestMembersReconnectAfterAddressChange(t *testing.T) {
 	t.Parallel()
 	requireNamespaces(t)
 	program := cluster.Build(t, "-buildvcs=false")
@@ -42,7 +42,7 @@ func TestMovedMember(t *testing.T) {
 	running.Wait()
 }
 
-// restartElsewhere loses p1's machine, and then p2's, so that the quorum depends on p1's new address.
+// restartElsewhere restarts p1 at a new address and then kills p2, so that the quorum depends on reaching p1.
 func restartElsewhere(n *network) {
 	n.moveP1()
 	moved := time.Now()
