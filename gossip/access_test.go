@@ -20,16 +20,16 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
-// apart reports whether no connection is left between a and b. The dialler notices a refusal
-// a moment later.
-func apart(a, b host.Host) func() bool {
+// disconnected reports whether a and b have no connection. The dialer notices a rejection only a moment later, so
+// callers may have to poll.
+func disconnected(a, b host.Host) func() bool {
 	return func() bool {
 		return a.Network().Connectedness(b.ID()) != network.Connected &&
 			b.Network().Connectedness(a.ID()) != network.Connected
 	}
 }
 
-// tryConnect dials and waits until what comes of it has come.
+// tryConnect dials and waits for the outcome, which it only logs.
 func tryConnect(t *testing.T, from, to host.Host) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -38,7 +38,7 @@ func tryConnect(t *testing.T, from, to host.Host) {
 	t.Logf("connect: %v", err)
 }
 
-func TestOutsiderCannotStay(t *testing.T) {
+func TestAllowListKeepsOutsidersDisconnected(t *testing.T) {
 	t.Parallel()
 	for name, addr := range map[string]string{
 		"tcp": "/ip4/127.0.0.1/tcp/0", "quic": "/ip4/127.0.0.1/udp/0/quic-v1",
@@ -46,33 +46,33 @@ func TestOutsiderCannotStay(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			listen := addrs(addr)
-			friendKey := newKey(t)
-			friendID := idOf(t, friendKey)
-			allow := func(id peer.ID) bool { return id == friendID }
+			memberKey := newKey(t)
+			memberID := idOf(t, memberKey)
+			allow := func(id peer.ID) bool { return id == memberID }
 			closed := start(t, gossip.HostConfig{Listen: listen, Allow: allow}, gossip.Config{})
 
-			// The outsider dials the closed node for ever. The closed node gets its address and must not dial it.
+			// The outsider keeps dialing the closed node, which learns its address but must not dial back.
 			outsider := start(t, gossip.HostConfig{Listen: listen}, closed.via())
 			tryConnect(t, outsider.host, closed.host)
-			eventually(t, "refused inbound", apart(closed.host, outsider.host))
+			eventually(t, "inbound connection rejected", disconnected(closed.host, outsider.host))
 			tryConnect(t, closed.host, outsider.host)
-			if !apart(closed.host, outsider.host)() {
-				t.Error("the closed node dialled an outsider")
+			if !disconnected(closed.host, outsider.host)() {
+				t.Error("the closed node connected to an outsider, want no connection")
 			}
 
-			friend := start(t, gossip.HostConfig{Key: friendKey, Listen: listen}, closed.via())
-			eventually(t, "friend is let in", meshed(closed, friend))
+			member := start(t, gossip.HostConfig{Key: memberKey, Listen: listen}, closed.via())
+			eventually(t, "allowed peer connects", meshed(closed, member))
 			if n := len(closed.Peers()); n != 1 {
-				t.Errorf("%d members, want the friend alone", n)
+				t.Errorf("peers = %d, want 1, the allowed peer", n)
 			}
 			if n := len(outsider.Peers()); n != 0 {
-				t.Errorf("the outsider has %d members", n)
+				t.Errorf("the outsider's peers = %d, want 0", n)
 			}
 		})
 	}
 }
 
-func TestOtherKeyTypeCannotStay(t *testing.T) {
+func TestNonSecp256k1PeerIsDisconnected(t *testing.T) {
 	t.Parallel()
 	n := startBootstrap(t, gossip.HostConfig{}, gossip.Config{})
 	other, err := libp2p.New(libp2p.ListenAddrs(loopback()...), libp2p.DisableMetrics()) // an Ed25519 identity
@@ -81,29 +81,29 @@ func TestOtherKeyTypeCannotStay(t *testing.T) {
 	}
 	defer other.Close()
 	tryConnect(t, other, n.host)
-	eventually(t, "refused", apart(n.host, other))
+	eventually(t, "inbound connection rejected", disconnected(n.host, other))
 	tryConnect(t, n.host, other)
-	if !apart(n.host, other)() {
-		t.Error("dialled an Ed25519 identity")
+	if !disconnected(n.host, other)() {
+		t.Error("the node connected to an Ed25519 identity, want no connection")
 	}
 }
 
-func TestNetworkKey(t *testing.T) {
+func TestOnlyPeersWithNetworkKeyConnect(t *testing.T) {
 	t.Parallel()
 	key, wrong := make([]byte, 32), make([]byte, 32)
 	key[0], wrong[0] = 1, 2
 	a := start(t, gossip.HostConfig{NetworkKey: key}, gossip.Config{})
 	b := start(t, gossip.HostConfig{NetworkKey: key}, a.via())
 	eventually(t, "mesh with the key", meshed(a, b))
-	for name, bad := range map[string][]byte{"without": nil, "wrong": wrong} {
+	for name, bad := range map[string][]byte{"missing": nil, "wrong": wrong} {
 		h := newHost(t, gossip.HostConfig{Listen: loopback(), NetworkKey: bad})
 		tryConnect(t, h, a.host)
-		if !apart(a.host, h)() {
-			t.Errorf("%s key: connected", name)
+		if !disconnected(a.host, h)() {
+			t.Errorf("%s key: inbound connection succeeded, want it rejected", name)
 		}
 		tryConnect(t, a.host, h)
-		if !apart(a.host, h)() {
-			t.Errorf("%s key: connected from inside", name)
+		if !disconnected(a.host, h)() {
+			t.Errorf("%s key: outbound connection succeeded, want it to fail", name)
 		}
 	}
 }
@@ -116,12 +116,12 @@ func TestWrongNetworkKeyIsLogged(t *testing.T) {
 	eventually(t, "the hint", func() bool { return strings.Contains(b.log.String(), "use the same network key") })
 }
 
-func TestNetworkKeyOfWrongLength(t *testing.T) {
+func TestNewHostRejectsWrongNetworkKeyLength(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{0, 31} {
 		if h, err := gossip.NewHost(gossip.HostConfig{Key: newKey(t), NetworkKey: make([]byte, n)}); err == nil {
 			h.Close()
-			t.Errorf("accepted a key of %d bytes", n)
+			t.Errorf("NewHost accepted a network key of %d bytes, want an error", n)
 		}
 	}
 }
@@ -131,11 +131,11 @@ func TestHostThatCannotListenFails(t *testing.T) {
 	first := startBootstrap(t, gossip.HostConfig{}, gossip.Config{})
 	if h, err := gossip.NewHost(gossip.HostConfig{Key: newKey(t), Listen: first.host.Addrs()}); err == nil {
 		h.Close()
-		t.Error("two hosts on one port")
+		t.Errorf("a second host started on %v, want an error", first.host.Addrs())
 	}
 }
 
-func TestAnnouncedAddresses(t *testing.T) {
+func TestHostAnnouncesExternalOrRoutableAddresses(t *testing.T) {
 	t.Parallel()
 	outside := addrs("/dns4/oracle.example/tcp/8000")
 	h := newHost(t, gossip.HostConfig{Listen: loopback(), External: outside})
@@ -145,15 +145,15 @@ func TestAnnouncedAddresses(t *testing.T) {
 
 	got := newHost(t, gossip.HostConfig{Listen: addrs("/ip4/0.0.0.0/tcp/0")}).Addrs()
 	if len(got) > 1 && slices.ContainsFunc(got, manet.IsIPLoopback) {
-		t.Errorf("announced loopback beside others: %v", got)
+		t.Errorf("announced %v, want no loopback address when there are others", got)
 	}
 	if len(got) == 0 {
-		t.Error("announced nothing")
+		t.Error("announced no address, want at least one")
 	}
 }
 
-// TestKnownIdentity pins the secret 1, whose public key is the curve's base point (SEC 2, section 2.4.1).
-func TestKnownIdentity(t *testing.T) {
+// The secret 1 is a test vector: its public key is the curve's base point (SEC 2, section 2.4.1).
+func TestIdentityKeyMatchesKnownVector(t *testing.T) {
 	t.Parallel()
 	key, err := gossip.IdentityKey([32]byte{31: 1})
 	if err != nil {
@@ -168,11 +168,11 @@ func TestKnownIdentity(t *testing.T) {
 		t.Errorf("public key %s, want %s", got, base)
 	}
 	if raw, err := key.Raw(); err != nil || !bytes.Equal(raw, append(make([]byte, 31), 1)) {
-		t.Errorf("secret %x, %v", raw, err)
+		t.Errorf("secret = %x, %v, want 1 as 32 bytes", raw, err)
 	}
 }
 
-func TestPublicKeyRefusesOtherIdentities(t *testing.T) {
+func TestPublicKeyRejectsOtherIdentities(t *testing.T) {
 	t.Parallel()
 	ed, _, err := crypto.GenerateEd25519Key(rand.Reader)
 	if err != nil {
@@ -184,7 +184,7 @@ func TestPublicKeyRefusesOtherIdentities(t *testing.T) {
 	}
 	for _, id := range []peer.ID{"", "junk", idOf(t, ed), idOf(t, rsa)} {
 		if _, err := gossip.PublicKey(id); err == nil {
-			t.Errorf("accepted %q", id)
+			t.Errorf("PublicKey(%q) succeeded, want an error", id)
 		}
 	}
 }

@@ -18,8 +18,9 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
-// An attacker floods one of four honest nodes until it is banned, and then tries to come back.
-func TestSimulatedFlood(t *testing.T) { //nolint:paralleltest // see simulate
+// An attacker floods one of four honest nodes until it is banned, and then tries to reconnect. Honest traffic must
+// not slow down.
+func TestFloodingPeerIsBanned(t *testing.T) { //nolint:paralleltest // see simulate
 	other, yes := "/gossip-price/2/test/other", true
 	for name, attack := range map[string]struct { //nolint:paralleltest // see simulate
 		rpc   func(i int) *pb.RPC
@@ -42,39 +43,40 @@ func TestSimulatedFlood(t *testing.T) { //nolint:paralleltest // see simulate
 			simulate(t, func(sim *simNetwork) {
 				t := sim.t
 				c := sim.cluster()
-				before := c.talk(t, 2)
+				before := c.exchangeFor(t, 2)
 				a := newAttacker(t, sim.host(50), c.nodes[0], true)
 				began, during := time.Now(), make(chan time.Duration, 1)
-				go func() { during <- c.talk(t, 5) }()
+				go func() { during <- c.exchangeFor(t, 5) }()
 				sent := a.flood(attack.rpc)
 				if took := time.Since(began); a.connected() || took > time.Second {
-					t.Errorf("not banned in %v", took)
+					t.Errorf("after %v: connected = %t, want a ban within 1s", took, a.connected())
 				} else {
 					t.Logf("banned after %v and %d messages", took.Round(time.Millisecond), sent)
 				}
 				for time.Since(began) < 4*time.Second {
-					pass(time.Second)
+					advance(time.Second)
 					if a.connect(t) == nil && a.send(attack.rpc(0)) == nil && a.connected() {
-						t.Error("let in again")
+						t.Error("the banned attacker reconnected, want it to stay disconnected")
 					}
 				}
 				if slowest := <-during; slowest > before+100*time.Millisecond {
-					t.Errorf("honest messages took %v, %v before", slowest, before)
+					t.Errorf("honest messages took up to %v, want at most 100ms more than the %v before the flood",
+						slowest, before)
 				}
 				c.check(t, 1)
 				counts := c.nodes[0].Counts()
 				if ended := total(counts); ended != counts.Received {
-					t.Errorf("%d of %d messages counted: %+v", ended, counts.Received, counts)
+					t.Errorf("outcomes add up to %d, want the %d messages received: %+v", ended, counts.Received, counts)
 				}
 				if n := strings.Count(c.nodes[0].log.String(), `msg="peer banned" cause=`+attack.cause); n != 1 {
-					t.Errorf("logged %d times:\n%s", n, c.nodes[0].log)
+					t.Errorf("ban with cause %s logged %d times, want once:\n%s", attack.cause, n, c.nodes[0].log)
 				}
 			})
 		})
 	}
 }
 
-// total is how many messages have ended in a cause.
+// total sums the message counts over all outcomes.
 func total(c gossip.Counts) (sum uint64) {
 	for _, n := range c.Causes() {
 		sum += n
@@ -82,8 +84,7 @@ func total(c gossip.Counts) (sum uint64) {
 	return sum
 }
 
-// As many invalid messages as are tolerated get nobody banned; one more does.
-func TestSimulatedInvalidMessages(t *testing.T) { //nolint:paralleltest // see simulate
+func TestFifthInvalidMessageBansPeer(t *testing.T) { //nolint:paralleltest // see simulate
 	bad := func(i int) *pb.RPC { return messages(fmt.Sprint("bad", i)) }
 	for name, attack := range map[string]struct { //nolint:paralleltest // see simulate
 		rpc     func(i int) *pb.RPC
@@ -107,11 +108,12 @@ func TestSimulatedInvalidMessages(t *testing.T) { //nolint:paralleltest // see s
 					if err := a.send(attack.rpc(i)); err != nil {
 						t.Fatal(err)
 					}
-					pass(time.Minute)
+					advance(time.Minute)
 				}
 				lowest := c.nodes[0].LowestScore()
 				if !a.connected() || attack.listens && (lowest < -4 || lowest > -3) {
-					t.Errorf("after 4 in 4 minutes: connected %v, score %v", a.connected(), lowest)
+					t.Errorf("after 4 invalid messages: connected = %t, score = %v, want connected and, if scored, -4 to -3",
+						a.connected(), lowest)
 				}
 				began := time.Now()
 				if err := a.send(attack.rpc(4)); err != nil {
@@ -119,7 +121,7 @@ func TestSimulatedInvalidMessages(t *testing.T) { //nolint:paralleltest // see s
 				}
 				eventually(t, "disconnected", func() bool { return !a.connected() })
 				if took := time.Since(began); took > 200*time.Millisecond {
-					t.Errorf("disconnected after %v", took)
+					t.Errorf("disconnected after %v, want at most 200ms", took)
 				}
 				c.check(t, 1)
 			})
@@ -127,8 +129,8 @@ func TestSimulatedInvalidMessages(t *testing.T) { //nolint:paralleltest // see s
 	}
 }
 
-// An attacker announces a message that does not exist, each second.
-func TestSimulatedBrokenPromises(t *testing.T) { //nolint:paralleltest // see simulate
+// Every second, an attacker announces a message that doesn't exist.
+func TestBrokenGossipPromisesBanPeer(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		c := sim.cluster()
@@ -138,20 +140,20 @@ func TestSimulatedBrokenPromises(t *testing.T) { //nolint:paralleltest // see si
 			if a.send(announce(fmt.Sprintf("%032d", i))) != nil {
 				break
 			}
-			pass(time.Second)
+			advance(time.Second)
 		}
 		if took := time.Since(began); took < 15*time.Second || took > 40*time.Second {
-			t.Errorf("banned after %v", took)
+			t.Errorf("banned after %v, want 15s to 40s", took)
 		}
 		if !strings.Contains(c.nodes[0].log.String(), "broken gossip promises") {
-			t.Error("the cause is not logged")
+			t.Errorf("want the log to name broken gossip promises as the cause:\n%s", c.nodes[0].log)
 		}
 		c.check(t, 1)
 	})
 }
 
-// An attacker floods a bootstrap node with requests for the addresses of others.
-func TestSimulatedLookupFlood(t *testing.T) { //nolint:paralleltest // see simulate
+// An attacker floods a bootstrap node with DHT lookups.
+func TestLookupFloodBansPeer(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		boot := startBootstrap(t, sim.host(1), gossip.Config{})
@@ -170,17 +172,17 @@ func TestSimulatedLookupFlood(t *testing.T) { //nolint:paralleltest // see simul
 		frame := append(binary.AppendUvarint(nil, uint64(len(lookup))), lookup...)
 		for i := 0; i < 1000 && a.connected(); i++ {
 			_, _ = s.Write(frame)
-			pass(time.Millisecond)
+			advance(time.Millisecond)
 		}
 		if a.connected() || boot.Counts().Banned != 1 {
-			t.Errorf("not banned: %+v", boot.Counts())
+			t.Errorf("connected = %t, counts = %+v, want a disconnect and 1 ban", a.connected(), boot.Counts())
 		}
 	})
 }
 
-// Many attackers, each within its budget, send an honest node long messages that it ignores. Whatever gossipsub makes
-// of them, the honest node's neighbour has no reason to ban the node.
-func TestSimulatedFraming(t *testing.T) { //nolint:paralleltest // see simulate
+// Many attackers, each within its budget, send an honest node large messages that it ignores. Nothing that
+// gossipsub sends as a result may give the node's neighbour a reason to ban it.
+func TestAttackersCannotGetHonestNodeBanned(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		const attackers, seconds, each = 30, 8, 12
@@ -205,53 +207,52 @@ func TestSimulatedFraming(t *testing.T) { //nolint:paralleltest // see simulate
 					}
 				}
 			}
-			pass(time.Second)
+			advance(time.Second)
 		}
 		if got := framed.Counts(); got.Ignored != attackers*seconds*each || got.Banned > 0 {
-			t.Errorf("nothing is tested: %+v", got)
+			t.Errorf("setup: counts = %+v, want %d ignored messages and no ban", got, attackers*seconds*each)
 		}
 		if c := n.Counts(); c.Banned > 0 || n.LowestScore() < 0 || n.Topic(reports).Peers() != 1 {
-			t.Errorf("the neighbour banned an honest node: %+v, %+v", c, n.LowestScore())
+			t.Errorf("neighbour: counts = %+v, lowest score = %v, want no ban, no penalty and 1 peer", c, n.LowestScore())
 		}
 	})
 }
 
-// The middle of three nodes in a row relays all that the limit allows, in one lump and evenly.
-func TestSimulatedBusyRelay(t *testing.T) { //nolint:paralleltest // see simulate
+// The middle of three nodes in a line relays the maximum that the limit allows, first in a burst and then evenly.
+func TestRelayingAtLimitIsNotPenalized(t *testing.T) { //nolint:paralleltest // see simulate
 	const each = 1500
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
-		middle, ends := sim.row(gossip.TopicConfig{Name: reports, MaxBytes: 1024, Limit: func() gossip.Limit {
+		middle, ends := sim.line(gossip.TopicConfig{Name: reports, MaxBytes: 1024, Limit: func() gossip.Limit {
 			return gossip.Limit{Messages: each, Bytes: each * 100, Every: 10 * time.Second}
 		}})
-		for lump := range 2 {
+		for batch := range 2 {
 			for i := range each {
-				ends[0].publish(t, fmt.Sprintf("%d %d %s", lump, i, strings.Repeat("x", 80)))
-				if lump == 1 {
-					pass(5 * time.Millisecond)
+				ends[0].publish(t, fmt.Sprintf("%d %d %s", batch, i, strings.Repeat("x", 80)))
+				if batch == 1 {
+					advance(5 * time.Millisecond)
 				} else if i%500 == 0 {
-					pass(100 * time.Millisecond) // the queue to a peer takes 1024
+					advance(100 * time.Millisecond) // a peer's outbound queue holds 1024 messages
 				}
 			}
-			pass(3 * time.Second)
+			advance(3 * time.Second)
 		}
 		for i, n := range []*testNode{middle, ends[1]} {
 			c, lowest := n.Counts(), n.LowestScore()
 			if c.Accepted != 2*each || c.Limited+c.Refused+c.Banned > 0 || lowest < 0 {
-				t.Errorf("node %d: %+v %v", i, c, lowest)
+				t.Errorf("node %d: counts = %+v, lowest score = %v, want %d accepted and no penalty", i, c, lowest, 2*each)
 			}
 		}
 	})
 }
 
-// When gossipsub has forgotten old messages, an attacker sends them again. The validator ignores them, and no other
-// node gets them.
-func TestSimulatedReplay(t *testing.T) { //nolint:paralleltest // see simulate
+// An attacker replays messages after they have left gossipsub's seen cache. The validator ignores them.
+func TestReplayedMessagesAreNotForwarded(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		c := sim.cluster()
-		c.talk(t, 5)
-		pass(200 * time.Second) // gossipsub sweeps its memory of 120 s once a minute
+		c.exchangeFor(t, 5)
+		advance(200 * time.Second) // gossipsub sweeps its 120 s seen cache once a minute
 		var before []gossip.Counts
 		for _, n := range c.nodes {
 			before = append(before, n.Counts())
@@ -259,27 +260,27 @@ func TestSimulatedReplay(t *testing.T) { //nolint:paralleltest // see simulate
 		a := newAttacker(t, sim.host(50), c.nodes[0], true)
 		for i := range c.sent {
 			if i%len(c.nodes) == 0 {
-				continue // the target's own
+				continue // published by the target itself
 			}
 			if err := a.send(messages(fmt.Sprint("honest", i))); err != nil {
 				t.Fatal(err)
 			}
 		}
-		pass(10 * time.Second)
+		advance(10 * time.Second)
 		if got := c.nodes[0].Counts(); got.Ignored != before[0].Ignored+15 || !a.connected() {
-			t.Errorf("replayed 15: %+v, connected %v", got, a.connected())
+			t.Errorf("counts = %+v, connected = %t, want %d ignored and still connected",
+				got, a.connected(), before[0].Ignored+15)
 		}
 		for i, n := range c.nodes[1:] {
 			if got := n.Counts(); got != before[i+1] {
-				t.Errorf("node %d got some: %+v, before %+v", i+1, got, before[i+1])
+				t.Errorf("node %d: counts = %+v, want them unchanged at %+v", i+1, got, before[i+1])
 			}
 		}
 		c.check(t, 0)
 	})
 }
 
-// A node bans its bootstrap node, and connects again after the ban.
-func TestSimulatedBannedBootstrap(t *testing.T) { //nolint:paralleltest // see simulate
+func TestBannedBootstrapIsRedialedAfterBan(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		boot := start(t, sim.host(2), gossip.Config{})
@@ -289,28 +290,29 @@ func TestSimulatedBannedBootstrap(t *testing.T) { //nolint:paralleltest // see s
 			boot.publish(t, fmt.Sprint("bad", i))
 		}
 		eventually(t, "ban", func() bool { return len(n.Peers()) == 0 && len(boot.Peers()) == 0 })
-		pass(9 * time.Minute)
+		advance(9 * time.Minute)
 		if len(n.Peers())+len(boot.Peers()) > 0 {
-			t.Error("connected before the ban is over")
+			t.Error("the nodes reconnected after 9 minutes, want the ban to last 10")
 		}
 		if strings.Contains(n.log.String(), "bootstrap node unreachable") {
-			t.Errorf("dialled a banned peer:\n%s", n.log)
+			t.Errorf("the node dialed a banned peer, want no dial:\n%s", n.log)
 		}
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		if len(n.Peers()) != 1 || len(boot.Peers()) != 1 {
-			t.Error("not connected after the ban")
+			t.Errorf("peers after the ban = %d and %d, want 1 each", len(n.Peers()), len(boot.Peers()))
 		}
 	})
 }
 
-// A frame's length alone reserves no memory, and a frame above the limit ends the stream.
-func TestHugeFrames(t *testing.T) {
+// A length prefix above the limit resets the stream before any memory is allocated for the frame. A frame of
+// exactly the limit is still read.
+func TestOversizedFrameResetsStream(t *testing.T) {
 	t.Parallel()
 	const limit = 1024 + len(reports) + 1024 // MaxBytes, topic, envelope
 	target := start(t, gossip.HostConfig{}, gossip.Config{})
 	a := newAttacker(t, gossip.HostConfig{Listen: loopback()}, target, true)
 	isReset := func(s network.Stream) bool {
-		_ = s.SetReadDeadline(time.Now().Add(timeout / 4)) // before the target disconnects a peer of no use
+		_ = s.SetReadDeadline(time.Now().Add(timeout / 4)) // before the target drops the idle peer
 		_, err := s.Read(make([]byte, 1))
 		return err != nil && strings.Contains(err.Error(), "reset")
 	}
@@ -324,7 +326,7 @@ func TestHugeFrames(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !isReset(s) {
-				t.Fatalf("%s: a frame of %d bytes was not refused", id, length)
+				t.Fatalf("%s: a frame of %d bytes left the stream open, want a reset", id, length)
 			}
 		}
 	}
@@ -339,21 +341,21 @@ func TestHugeFrames(t *testing.T) {
 	eventually(t, "the longest frame", func() bool { return target.Counts().Oversize == 1 })
 	_ = a.send(messages(strings.Repeat("x", limit))) // the reset may come during the write
 	if !isReset(a.stream) || target.Counts().Received != 1 {
-		t.Errorf("a frame that is too long was not refused: %+v", target.Counts())
+		t.Errorf("counts = %+v, want the oversized frame to reset the stream and only 1 message received", target.Counts())
 	}
 }
 
-// A peer opens thousands of streams. Few stay, and others are served.
-func TestManyStreams(t *testing.T) {
+// A peer opens thousands of streams. Only a few stay open, and other peers are still served.
+func TestStreamsPerPeerAreLimited(t *testing.T) {
 	t.Parallel()
 	target := start(t, gossip.HostConfig{}, gossip.Config{})
-	friend := start(t, gossip.HostConfig{}, target.via())
-	eventually(t, "mesh", meshed(target, friend))
+	honest := start(t, gossip.HostConfig{}, target.via())
+	eventually(t, "mesh", meshed(target, honest))
 	a := newAttacker(t, gossip.HostConfig{Listen: loopback()}, target, false)
-	most := 0
+	peak := 0
 	for i := range 2000 {
 		if s, err := a.host.Network().NewStream(t.Context(), target.host.ID()); err == nil {
-			s.Write([]byte{1}) //nolint:errcheck // the target may have refused it
+			s.Write([]byte{1}) //nolint:errcheck // the target may have rejected it
 		}
 		if i%50 > 0 {
 			continue
@@ -362,22 +364,22 @@ func TestManyStreams(t *testing.T) {
 		for _, c := range target.host.Network().ConnsToPeer(a.host.ID()) {
 			open += len(c.GetStreams())
 		}
-		most = max(most, open)
+		peak = max(peak, open)
 	}
-	if most == 0 || most > 64+8 { // what it may open, and the target's own
-		t.Errorf("%d streams at once", most)
+	if peak == 0 || peak > 64+8 { // the peer's allowance plus the target's own streams
+		t.Errorf("peak open streams = %d, want 1 to 72", peak)
 	}
-	friend.publish(t, "beside them")
+	honest.publish(t, "beside them")
 	eventually(t, "delivery", received("beside them", target))
 }
 
-// A peer that comes and goes all the time does not keep a node from asking for the present limits.
-func TestSimulatedLimitChanges(t *testing.T) { //nolint:paralleltest // see simulate
+// A peer that keeps connecting and disconnecting must not starve the periodic refresh of the limits.
+func TestLimitsRefreshDespitePeerChurn(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
-		var asked atomic.Int32
+		var calls atomic.Int32
 		n := start(t, sim.host(1), gossip.Config{Topics: []gossip.TopicConfig{{Name: reports, MaxBytes: 64, Limit: func() gossip.Limit {
-			asked.Add(1)
+			calls.Add(1)
 			return gossip.Limit{Messages: 1, Bytes: 64, Every: time.Second}
 		}}}})
 		h := newHost(t, sim.host(2))
@@ -385,11 +387,11 @@ func TestSimulatedLimitChanges(t *testing.T) { //nolint:paralleltest // see simu
 			if err := h.Connect(t.Context(), n.info()); err != nil {
 				t.Fatal(err)
 			}
-			pass(800 * time.Millisecond)
+			advance(800 * time.Millisecond)
 			_ = h.Network().ClosePeer(n.host.ID())
 		}
-		if got := asked.Load(); got < 4 {
-			t.Errorf("asked %d times in 20 s", got)
+		if got := calls.Load(); got < 4 {
+			t.Errorf("Limit was called %d times in 20s, want at least 4", got)
 		}
 	})
 }

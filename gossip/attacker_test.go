@@ -21,19 +21,19 @@ const (
 	kadID  = "/gossip-price/2/test/kad/1.0.0"
 )
 
-// attacker is a peer that speaks gossipsub by hand.
+// attacker is a peer that writes raw gossipsub RPCs.
 type attacker struct {
 	host   host.Host
 	target *testNode
 	stream network.Stream
 }
 
-// newAttacker makes an attacker and connects it. One that does not listen takes no gossip stream from its target, and
-// so has no score with gossipsub.
+// newAttacker creates an attacker and connects it. If listens is false, it accepts no gossip stream from its
+// target, so gossipsub keeps no score for it.
 func newAttacker(t *testing.T, hc gossip.HostConfig, target *testNode, listens bool) *attacker {
 	t.Helper()
 	h := newHost(t, hc)
-	speaks := protocol.ID(kadID) // peers that speak nothing are disconnected after a while
+	speaks := protocol.ID(kadID) // peers without any of our protocols are eventually disconnected
 	if listens {
 		speaks = meshID
 	}
@@ -45,7 +45,7 @@ func newAttacker(t *testing.T, hc gossip.HostConfig, target *testNode, listens b
 	return a
 }
 
-// connect opens the stream to write to and subscribes: peers in no topic are disconnected after a while.
+// connect opens the outbound stream and subscribes, because peers without a topic are eventually disconnected.
 func (a *attacker) connect(t *testing.T) error {
 	t.Helper()
 	err := a.host.Connect(t.Context(), a.target.info())
@@ -64,7 +64,7 @@ func (a *attacker) connected() bool {
 	return a.target.host.Network().Connectedness(a.host.ID()) == network.Connected
 }
 
-// send writes RPCs in one go.
+// send writes the RPCs in a single write.
 func (a *attacker) send(rpcs ...*pb.RPC) error {
 	var buf []byte
 	for _, rpc := range rpcs {
@@ -78,9 +78,9 @@ func (a *attacker) send(rpcs ...*pb.RPC) error {
 	return err
 }
 
-// flood sends 10,000 RPCs a second until the target disconnects, for 5 s at most, and returns how many.
+// flood sends 10,000 RPCs a second for up to 5 s or until the target disconnects, and returns how many it sent.
 func (a *attacker) flood(rpc func(i int) *pb.RPC) (sent int) {
-	for began := time.Now(); a.connected() && time.Since(began) < 5*time.Second; pass(10 * time.Millisecond) {
+	for began := time.Now(); a.connected() && time.Since(began) < 5*time.Second; advance(10 * time.Millisecond) {
 		if a.send(repeat(100, func(i int) *pb.RPC { return rpc(sent + i) })...) != nil {
 			break
 		}
@@ -89,7 +89,7 @@ func (a *attacker) flood(rpc func(i int) *pb.RPC) (sent int) {
 	return sent
 }
 
-// messages is an RPC with messages of the topic reports.
+// messages returns an RPC that publishes to the reports topic.
 func messages(data ...string) *pb.RPC {
 	topic := reports
 	rpc := &pb.RPC{}
@@ -99,7 +99,7 @@ func messages(data ...string) *pb.RPC {
 	return rpc
 }
 
-// announce is an IHAVE of a message of the topic reports.
+// announce returns an IHAVE for a message on the reports topic.
 func announce(id string) *pb.RPC {
 	topic := reports
 	return &pb.RPC{Control: &pb.ControlMessage{Ihave: []*pb.ControlIHave{{TopicID: &topic, MessageIDs: []string{id}}}}}
@@ -113,7 +113,7 @@ func repeat(n int, rpc func(i int) *pb.RPC) []*pb.RPC {
 	return rpcs
 }
 
-// cluster is four honest nodes that publish a message a second each.
+// cluster is four fully meshed honest nodes.
 type cluster struct {
 	nodes []*testNode
 	sent  int
@@ -131,24 +131,24 @@ func (sim *simNetwork) cluster() *cluster {
 		c.nodes = append(c.nodes, start(sim.t, sim.host(i+1), cfg))
 	}
 	eventually(sim.t, "full mesh", meshed(c.nodes...))
-	pass(3 * time.Second) // the mesh forms at gossipsub's heartbeat
+	advance(3 * time.Second) // the mesh forms at gossipsub's heartbeat
 	return c
 }
 
-// talk returns the longest time that an honest message took to a node.
-func (c *cluster) talk(t *testing.T, seconds int) (slowest time.Duration) {
+// exchangeFor has every node publish one message per second, and returns the longest delivery time.
+func (c *cluster) exchangeFor(t *testing.T, seconds int) (slowest time.Duration) {
 	t.Helper()
 	for range seconds {
 		began := time.Now()
 		for i, from := range c.nodes {
 			from.publish(t, fmt.Sprint("honest", c.sent+i))
 		}
-		pass(time.Second)
+		advance(time.Second)
 		for i, from := range c.nodes {
 			for _, n := range c.nodes {
 				at := n.inbox.received(fmt.Sprint("honest", c.sent+i))
 				if n != from && at.IsZero() {
-					t.Errorf("message %d did not arrive in a second", c.sent+i)
+					t.Errorf("message %d did not arrive within 1s", c.sent+i)
 				}
 				slowest = max(slowest, at.Sub(began))
 			}
@@ -158,7 +158,8 @@ func (c *cluster) talk(t *testing.T, seconds int) (slowest time.Duration) {
 	return slowest
 }
 
-// check fails if an honest node was limited, punished or banned. bans is how many attackers the first node banned.
+// check fails if an honest node was limited, penalized or banned. bans is the number of attackers that the first
+// node must have banned.
 func (c *cluster) check(t *testing.T, bans uint64) {
 	t.Helper()
 	for i, n := range c.nodes {
@@ -166,13 +167,13 @@ func (c *cluster) check(t *testing.T, bans uint64) {
 			bans = 0
 		}
 		if counts := n.Counts(); counts.Banned != bans || i > 0 && counts.Limited+counts.Refused > 0 {
-			t.Errorf("node %d: %+v", i, counts)
+			t.Errorf("node %d: counts = %+v, want %d bans and no honest traffic dropped", i, counts, bans)
 		}
 		if lowest := n.LowestScore(); i > 0 && lowest < 0 {
-			t.Errorf("node %d gives the score %v", i, lowest)
+			t.Errorf("node %d: lowest peer score = %v, want at least 0", i, lowest)
 		}
 		if n.Topic(reports).Peers() < len(c.nodes)-1 {
-			t.Errorf("node %d has lost peers", i)
+			t.Errorf("node %d: peers = %d, want at least %d", i, n.Topic(reports).Peers(), len(c.nodes)-1)
 		}
 	}
 }

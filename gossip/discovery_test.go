@@ -19,19 +19,19 @@ func TestNodesThatKnowOnlyTheBootstrapFindEachOther(t *testing.T) {
 	nodes[0].publish(t, "hello")
 	eventually(t, "delivery", received("hello", nodes[1:]...))
 	if got := nodes[0].inbox.count("hello"); got != 0 {
-		t.Errorf("the publisher validated its own message %d times", got)
+		t.Errorf("the publisher validated its own message %d times, want 0", got)
 	}
 	for _, n := range nodes {
 		eventually(t, "members with addresses", func() bool { return len(n.Peers()) == 4 && len(n.Known()) == 4 })
 		for _, p := range n.Peers() {
 			if len(p.Addrs) == 0 {
-				t.Errorf("%s has no address", p.ID)
+				t.Errorf("peer %s has no address, want at least one", p.ID)
 			}
 		}
 	}
 }
 
-func TestBootstrapRestarts(t *testing.T) {
+func TestMeshSurvivesBootstrapRestart(t *testing.T) {
 	t.Parallel()
 	key := newKey(t)
 	boot := startBootstrap(t, gossip.HostConfig{Key: key}, gossip.Config{})
@@ -47,10 +47,10 @@ func TestBootstrapRestarts(t *testing.T) {
 	boot = startBootstrap(t, gossip.HostConfig{Key: key, Listen: listen}, gossip.Config{})
 	eventually(t, "bootstrap found again", func() bool { return len(boot.Peers()) == 2 })
 	c := start(t, gossip.HostConfig{}, cfg)
-	eventually(t, "newcomer by the new bootstrap", meshed(a, b, c))
+	eventually(t, "newcomer joins through the restarted bootstrap", meshed(a, b, c))
 }
 
-func TestKnownPeersDoWithoutBootstrap(t *testing.T) {
+func TestKnownPeersConnectWithoutBootstrap(t *testing.T) {
 	t.Parallel()
 	a := start(t, gossip.HostConfig{}, gossip.Config{})
 	dead := peer.AddrInfo{ID: idOf(t, newKey(t)), Addrs: addrs("/ip4/127.0.0.1/tcp/1")}
@@ -59,17 +59,17 @@ func TestKnownPeersDoWithoutBootstrap(t *testing.T) {
 
 	key := newKey(t)
 	c := start(t, gossip.HostConfig{Key: key}, gossip.Config{Known: a.Peers()})
-	eventually(t, "mesh by the peers of another", meshed(a, b, c))
+	eventually(t, "mesh from another node's peer list", meshed(a, b, c))
 	listen := c.host.Addrs()
 	c.stop()
-	eventually(t, "loss", meshed(a, b))
+	eventually(t, "disconnect", meshed(a, b))
 	c = start(t, gossip.HostConfig{Key: key, Listen: listen}, gossip.Config{})
 	eventually(t, "a lost peer is dialled again", meshed(a, b, c))
 }
 
-// Containers often get other addresses when they are all restarted. What the nodes know from the earlier run is wrong
-// then, and they find each other by the bootstrap node.
-func TestAllAddressesChangeBetweenRuns(t *testing.T) {
+// Containers often get new addresses when they all restart. The addresses saved from the last run are then stale,
+// so the nodes have to find each other through the bootstrap node.
+func TestNodesReconnectAfterAllAddressesChange(t *testing.T) {
 	t.Parallel()
 	boot := startBootstrap(t, gossip.HostConfig{}, gossip.Config{})
 	keyA, keyB := newKey(t), newKey(t)
@@ -82,8 +82,8 @@ func TestAllAddressesChangeBetweenRuns(t *testing.T) {
 	eventually(t, "mesh", meshed(a, b))
 }
 
-// Addresses that others give for a peer are not used once the peer announced its own.
-func TestHearsayAddressesAreNotDialled(t *testing.T) {
+// Once a peer has announced its own addresses, addresses that others report for it are ignored.
+func TestThirdPartyAddressesAreNotDialed(t *testing.T) {
 	t.Parallel()
 	key := newKey(t)
 	a, b := start(t, gossip.HostConfig{}, gossip.Config{}), start(t, gossip.HostConfig{Key: key}, gossip.Config{})
@@ -93,20 +93,20 @@ func TestHearsayAddressesAreNotDialled(t *testing.T) {
 	eventually(t, "the peer is known", func() bool { return len(a.Known()) == 1 })
 	own := b.info()
 	b.stop()
-	eventually(t, "loss", func() bool { return len(a.Peers()) == 0 })
+	eventually(t, "disconnect", func() bool { return len(a.Peers()) == 0 })
 
-	// Another node with the same identity waits at the address that a liar gives.
+	// Another node with the same identity listens at the address that a malicious peer reported.
 	c := start(t, gossip.HostConfig{Key: key}, gossip.Config{})
 	a.host.Peerstore().AddAddrs(own.ID, c.host.Addrs(), timeout)
-	eventually(t, "dials", func() bool { return len(a.host.Peerstore().Addrs(own.ID)) == 1 })
+	eventually(t, "only one address remains", func() bool { return len(a.host.Peerstore().Addrs(own.ID)) == 1 })
 	if got := a.host.Peerstore().Addrs(own.ID); !got[0].Equal(own.Addrs[0]) {
-		t.Errorf("dials %v, want %v", got, own.Addrs)
+		t.Errorf("addresses to dial = %v, want %v", got, own.Addrs)
 	}
 	if known := a.Known(); len(known) != 1 || len(known[0].Addrs) != 1 || !known[0].Addrs[0].Equal(own.Addrs[0]) {
-		t.Errorf("knows %v, want %v", known, own)
+		t.Errorf("Known = %v, want %v", known, own)
 	}
 	if len(c.Peers()) > 0 {
-		t.Error("connected to the address that the liar gave")
+		t.Error("the node connected to the third-party address, want no connection")
 	}
 }
 
@@ -117,7 +117,7 @@ func TestNetworksOnOneBootstrapDoNotMix(t *testing.T) {
 	blue.Network = "blue"
 	a, b := start(t, gossip.HostConfig{}, red), start(t, gossip.HostConfig{}, red)
 	x, y := start(t, gossip.HostConfig{}, blue), start(t, gossip.HostConfig{}, blue)
-	// Even a direct connection makes no members of them.
+	// Even a direct connection doesn't make them members of each other's network.
 	if err := x.host.Connect(t.Context(), a.info()); err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +131,7 @@ func TestNetworksOnOneBootstrapDoNotMix(t *testing.T) {
 	eventually(t, "red", received("red", b))
 	eventually(t, "blue", received("blue", y))
 	if n := b.inbox.count("blue") + a.inbox.count("blue") + x.inbox.count("red") + y.inbox.count("red"); n != 0 {
-		t.Errorf("%d messages crossed", n)
+		t.Errorf("%d messages crossed networks, want 0", n)
 	}
 	for _, p := range append(a.Peers(), b.Peers()...) {
 		if p.ID == x.host.ID() || p.ID == y.host.ID() {
@@ -143,8 +143,7 @@ func TestNetworksOnOneBootstrapDoNotMix(t *testing.T) {
 	}
 }
 
-// Probe says why a peer is no help.
-func TestProbe(t *testing.T) {
+func TestProbeSucceedsOnlyForUsablePeer(t *testing.T) {
 	t.Parallel()
 	server := startBootstrap(t, gossip.HostConfig{}, gossip.Config{})
 	closed := startBootstrap(t, gossip.HostConfig{Allow: func(peer.ID) bool { return false }}, gossip.Config{})
@@ -155,13 +154,13 @@ func TestProbe(t *testing.T) {
 	}{
 		"good":             {server.info(), "test", true},
 		"another network":  {server.info(), "other", false},
-		"not let in":       {closed.info(), "test", false},
+		"not allowed":      {closed.info(), "test", false},
 		"another identity": {peer.AddrInfo{ID: closed.host.ID(), Addrs: server.host.Addrs()}, "test", false},
 		"unreachable":      {peer.AddrInfo{ID: closed.host.ID(), Addrs: addrs("/ip4/127.0.0.1/tcp/1")}, "test", false},
 	} {
 		observed, err := gossip.Probe(t.Context(), newHost(t, gossip.HostConfig{}), c.to, c.network)
 		if (err == nil) != c.ok || c.ok && observed == nil {
-			t.Errorf("%s: %v, %v", name, observed, err)
+			t.Errorf("%s: Probe = %v, %v, want success = %t", name, observed, err, c.ok)
 		}
 	}
 }

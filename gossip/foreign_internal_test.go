@@ -8,7 +8,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// A flood of identities, which an open network lets in, neither grows the memory nor displaces what is known.
+// An open network accepts any number of identities. A flood of them must neither grow memory nor evict earlier
+// entries.
 func TestForeignPeersAreBounded(t *testing.T) {
 	t.Parallel()
 	f := newForeignPeers()
@@ -19,10 +20,10 @@ func TestForeignPeersAreBounded(t *testing.T) {
 	}
 	list := f.list()
 	if len(list) != maxForeign || list[0].Peer != "0" {
-		t.Errorf("%d foreign peers, want %d with the first one first", len(list), maxForeign)
+		t.Errorf("got %d foreign peers, want %d, starting with the earliest", len(list), maxForeign)
 	}
 	f.forgetAbsent(now.Add(foreignTTL))
 	if left := len(f.list()); left > 0 || len(f.peers) > 0 {
-		t.Errorf("%d foreign peers that stayed away are still known", left)
+		t.Errorf("foreign peers after the TTL = %d listed and %d stored, want 0", left, len(f.peers))
 	}
 }

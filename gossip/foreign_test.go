@@ -13,14 +13,14 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
-// serve makes a host announce protocols. It stands for a node of another version or network.
+// serve makes a host announce protocols, to imitate a node of another version or network.
 func serve(h *gossip.Host, protocols ...string) {
 	for _, p := range protocols {
 		h.SetStreamHandler(protocol.ID(p), func(s network.Stream) { _ = s.Reset() })
 	}
 }
 
-// about returns what a node says of a peer: nothing if it is not foreign.
+// about returns a node's description of a foreign peer, or "" if the peer is not foreign.
 func about(n *testNode, id peer.ID) string {
 	for _, f := range n.Foreign() {
 		if f.Peer == id {
@@ -30,7 +30,7 @@ func about(n *testNode, id peer.ID) string {
 	return ""
 }
 
-func TestSimulatedForeignPeers(t *testing.T) { //nolint:paralleltest // see simulate
+func TestForeignPeersAreReportedThenForgotten(t *testing.T) { //nolint:paralleltest // see simulate
 	const later = "PEER uses protocol version 3, but this node uses version 2; upgrade this node"
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
@@ -78,31 +78,31 @@ func TestSimulatedForeignPeers(t *testing.T) { //nolint:paralleltest // see simu
 				}
 			}
 		}
-		pass(6 * time.Second)
+		advance(6 * time.Second)
 		check("connected")
-		pass(time.Minute)
-		if !apart(node.host, hosts[0])() {
-			t.Error("a foreign peer stays connected")
+		advance(time.Minute)
+		if !disconnected(node.host, hosts[0])() {
+			t.Error("a foreign peer is still connected after a minute, want it disconnected")
 		}
 		check("disconnected")
 
-		serve(hosts[0], kadID) // it was upgraded
+		serve(hosts[0], kadID) // the peer was upgraded
 		if err := hosts[0].Connect(t.Context(), node.info()); err != nil {
 			t.Fatal(err)
 		}
-		pass(6 * time.Second)
+		advance(6 * time.Second)
 		if got := about(node, hosts[0].ID()); got != "" {
-			t.Errorf("a peer that speaks this node's protocol now: %q", got)
+			t.Errorf("description of an upgraded peer = %q, want none", got)
 		}
-		pass(10 * time.Minute)
+		advance(10 * time.Minute)
 		if left := len(node.Foreign()) + len(boot.Foreign()); left > 0 {
-			t.Errorf("%d foreign peers are still known ten minutes later", left)
+			t.Errorf("foreign peers after ten minutes = %d, want 0", left)
 		}
 	})
 }
 
-// A node of which the only bootstrap node was upgraded says so when it dials.
-func TestForeignBootstrap(t *testing.T) {
+// The node's only bootstrap node was upgraded to a newer protocol. Both the log and Probe must report that.
+func TestBootstrapVersionMismatchIsReported(t *testing.T) {
 	t.Parallel()
 	later := newHost(t, gossip.HostConfig{Listen: loopback()})
 	serve(later, "/gossip-price/3/test/kad/1.0.0")
@@ -116,10 +116,10 @@ func TestForeignBootstrap(t *testing.T) {
 	foreign := new(gossip.ForeignError)
 	_, err := gossip.Probe(t.Context(), newHost(t, gossip.HostConfig{}), info, "test")
 	if !errors.As(err, &foreign) || foreign.OtherNetwork() || foreign.Version != 3 {
-		t.Errorf("Probe: %v", err)
+		t.Errorf("Probe: error = %v, want a ForeignError for version 3 of the same network", err)
 	}
 	_, err = gossip.Probe(t.Context(), newHost(t, gossip.HostConfig{}), info, "red")
 	if !errors.As(err, &foreign) || !foreign.OtherNetwork() || foreign.Network != "test" {
-		t.Errorf("Probe from another network: %v", err)
+		t.Errorf("Probe from network red: error = %v, want a ForeignError for network test", err)
 	}
 }

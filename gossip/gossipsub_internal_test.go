@@ -5,12 +5,13 @@ import (
 	"time"
 )
 
-// A peer outside the mesh learns of a lost message only by gossipsub's heartbeat.
+// A peer outside the mesh learns of a lost message only through gossipsub's heartbeat, so the heartbeat may be
+// slow only if all nodes fit in one mesh.
 func TestHeartbeatIsSlowOnlyInOneMesh(t *testing.T) {
 	t.Parallel()
 	for nodes, want := range map[int]time.Duration{0: time.Second, 6: 3 * time.Second, 7: time.Second} {
 		if got := meshParams(nodes).HeartbeatInterval; got != want {
-			t.Errorf("%d nodes: every %v, want %v", nodes, got, want)
+			t.Errorf("%d nodes: heartbeat interval = %v, want %v", nodes, got, want)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
-// billedKey counts its signatures, and can be down.
+// billedKey imitates a remote key: it counts its signatures, and fails while down is set.
 type billedKey struct {
 	crypto.PrivKey
 	signatures atomic.Int64
@@ -63,7 +63,7 @@ func TestConnectionsNeedNoRemoteSignature(t *testing.T) {
 		c.Key = dialing
 		eventually(t, name+": full mesh", meshed(node, dialed, start(t, c, node.via())))
 		if extra := key.signatures.Load() - atStart; extra != 0 || atStart > 4 {
-			t.Errorf("%s: %d signatures at the start, and %d for connections", name, atStart, extra)
+			t.Errorf("%s: %d signatures at startup and %d for connections, want at most 4 and 0", name, atStart, extra)
 		}
 	}
 }
@@ -83,9 +83,9 @@ func TestNewAddressIsAnnouncedAfterSignerOutage(t *testing.T) { //nolint:paralle
 		}
 		for _, down := range []bool{true, false} {
 			key.down.Store(down)
-			pass(20 * time.Second)
+			advance(20 * time.Second)
 			if known := slices.ContainsFunc(witness.host.Peerstore().Addrs(mover.host.ID()), added.Equal); known == down {
-				sim.t.Errorf("signer down: %t, address known: %t", down, known)
+				sim.t.Errorf("signer down = %t: address known = %t, want %t", down, known, !down)
 			}
 		}
 	})

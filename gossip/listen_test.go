@@ -13,7 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
-// IPv6 can't be had here: the machine lacks it, or another program has the port.
+// IPv6 is unavailable in this test, either because the machine has none or because the port is taken. That is
+// tolerated only next to the IPv4 wildcard address.
 func TestHostStartsWithoutIPv6(t *testing.T) {
 	t.Parallel()
 	port := 0
@@ -30,7 +31,7 @@ func TestHostStartsWithoutIPv6(t *testing.T) {
 	v6 := fmt.Sprint("/ip6/::/tcp/", port)
 	h, err := gossip.NewHost(gossip.HostConfig{Key: key, Listen: addrs(v4, v6)})
 	if errors.Is(err, syscall.EADDRINUSE) && strings.Contains(err.Error(), v4) {
-		t.Skip("another program has the same port of IPv4")
+		t.Skip("another program is using the same IPv4 port")
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +39,7 @@ func TestHostStartsWithoutIPv6(t *testing.T) {
 	defer func() { _ = h.Close() }()
 	for _, needed := range [][]string{{v6}, {"/ip4/127.0.0.1/tcp/0", v6}} {
 		if other, err := gossip.NewHost(gossip.HostConfig{Key: key, Listen: addrs(needed...)}); err == nil {
-			t.Errorf("a host starts on %s", needed)
+			t.Errorf("NewHost succeeded on %s, want an error", needed)
 			_ = other.Close()
 		}
 	}

@@ -22,8 +22,8 @@ import (
 
 const locateID = "/gossip-price/2/test/locate"
 
-// trio is three nodes. The mover and the witness are public, and are the bootstrap nodes. Nobody can dial the
-// hidden node, as if it were behind NAT. sim.cut separates the hidden node from the witness.
+// trio is three nodes. The mover and the witness are public, and are the bootstrap nodes. The hidden node can't be
+// dialed, as if it were behind NAT. sim.cut separates the hidden node from the witness.
 type trio struct {
 	sim                    *simNetwork
 	key                    crypto.PrivKey // the mover's
@@ -43,7 +43,7 @@ func newTrio(sim *simNetwork) *trio {
 	host.External = addrs("/ip4/192.168.0.2/udp/8000/quic-v1")
 	c.hidden = start(sim.t, host, c.cfg)
 	eventually(sim.t, "full mesh", meshed(c.mover, c.witness, c.hidden))
-	pass(time.Minute)
+	advance(time.Minute)
 	return c
 }
 
@@ -62,13 +62,13 @@ func (c *trio) awaitFound(limit time.Duration) {
 		if time.Since(began) > limit {
 			t.Fatalf("the mover was not found within %v", limit)
 		}
-		pass(time.Second)
+		advance(time.Second)
 	}
 	t.Logf("found after %v", time.Since(began))
 	exchange(t, []*testNode{c.mover, c.hidden}, "found")
-	pass(5 * time.Second)
+	advance(5 * time.Second)
 	if !knows(c.hidden, c.mover.info()) {
-		t.Errorf("the new address would not be saved: %v", c.hidden.Known())
+		t.Errorf("Known = %v, want it to include the mover's new address", c.hidden.Known())
 	}
 }
 
@@ -102,7 +102,7 @@ func respondWith(n *testNode, signed []byte) {
 	})
 }
 
-func TestSimulatedMove(t *testing.T) { //nolint:paralleltest // see simulate
+func TestMovedPeerIsFoundAtNewAddress(t *testing.T) { //nolint:paralleltest // see simulate
 	for name, move := range map[string]func(c *trio){ //nolint:paralleltest // see simulate
 		"quick restart": func(c *trio) {
 			c.mover.stop()
@@ -111,7 +111,7 @@ func TestSimulatedMove(t *testing.T) { //nolint:paralleltest // see simulate
 		},
 		"long outage, then the witness fails": func(c *trio) {
 			c.mover.stop()
-			pass(5 * time.Minute) // the redial backoff reaches its limit
+			advance(5 * time.Minute) // the redial backoff reaches its limit
 			c.startMover(6)
 			c.awaitFound(15 * time.Second)
 			c.witness.stop()
@@ -122,7 +122,7 @@ func TestSimulatedMove(t *testing.T) { //nolint:paralleltest // see simulate
 			c.witness.stop()
 			planned := peer.AddrInfo{ID: c.mover.host.ID(), Addrs: c.sim.host(6).Listen}
 			c.witness = start(c.sim.t, c.witnessHost, gossip.Config{Bootstrap: []peer.AddrInfo{planned}})
-			pass(time.Minute)
+			advance(time.Minute)
 			c.startMover(6)
 			c.awaitFound(15 * time.Second)
 		},
@@ -130,7 +130,7 @@ func TestSimulatedMove(t *testing.T) { //nolint:paralleltest // see simulate
 			c.sim.cut.Store(true)
 			c.mover.stop()
 			c.startMover(6)
-			pass(time.Minute)
+			advance(time.Minute)
 			c.witness.stop()
 			c.witness = start(c.sim.t, c.witnessHost, gossip.Config{})
 			c.sim.cut.Store(false)
@@ -140,9 +140,9 @@ func TestSimulatedMove(t *testing.T) { //nolint:paralleltest // see simulate
 			hanging, replaying := start(c.sim.t, c.sim.host(3), c.cfg), start(c.sim.t, c.sim.host(5), c.cfg)
 			hanging.host.SetStreamHandler(locateID, func(network.Stream) {})
 			respondWith(replaying, seal(c.sim.t, c.key, peer.AddrInfo{ID: c.mover.host.ID(), Addrs: c.sim.host(50).Listen}))
-			pass(time.Minute)
+			advance(time.Minute)
 			c.mover.stop()
-			pass(time.Minute)
+			advance(time.Minute)
 			c.startMover(6)
 			c.awaitFound(15 * time.Second)
 		},
@@ -150,7 +150,7 @@ func TestSimulatedMove(t *testing.T) { //nolint:paralleltest // see simulate
 			c.sim.cut.Store(true)
 			c.mover.stop()
 			c.startMover(6)
-			pass(3 * time.Minute)
+			advance(3 * time.Minute)
 			c.sim.cut.Store(false)
 			c.awaitFound(time.Minute)
 		},
@@ -158,7 +158,7 @@ func TestSimulatedMove(t *testing.T) { //nolint:paralleltest // see simulate
 			c.mover.stop()
 			c.sim.cut.Store(true)
 			c.startMover(6)
-			pass(10 * time.Second) // too short to break a connection
+			advance(10 * time.Second) // too short to break a connection
 			c.sim.cut.Store(false)
 			c.awaitFound(30 * time.Second)
 		},
@@ -166,7 +166,7 @@ func TestSimulatedMove(t *testing.T) { //nolint:paralleltest // see simulate
 			for _, number := range []int{6, 8} {
 				c.mover.stop()
 				c.startMover(number)
-				pass(2 * time.Second)
+				advance(2 * time.Second)
 			}
 			c.awaitFound(15 * time.Second)
 		},
@@ -178,7 +178,7 @@ func TestSimulatedMove(t *testing.T) { //nolint:paralleltest // see simulate
 }
 
 // A node must not dial an address that the peer didn't sign, even if the peer happens to be there.
-func TestSimulatedForgedRecord(t *testing.T) { //nolint:paralleltest // see simulate
+func TestForgedPeerRecordIsIgnored(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t, c := sim.t, newTrio(sim)
 		announced := c.mover.info()
@@ -186,25 +186,25 @@ func TestSimulatedForgedRecord(t *testing.T) { //nolint:paralleltest // see simu
 		respondWith(c.witness, seal(t, newKey(t), moved))
 		c.mover.stop()
 		c.startMover(6)
-		pass(2 * time.Minute)
+		advance(2 * time.Minute)
 		if knows(c.hidden, moved) || !knows(c.hidden, announced) {
-			t.Errorf("knows %v, want only the announced address", c.hidden.Known())
+			t.Errorf("Known = %v, want only the announced address", c.hidden.Known())
 		}
 		respondWith(c.witness, seal(t, c.key, moved))
 		c.awaitFound(15 * time.Second)
 	})
 }
 
-func TestSimulatedLocateTraffic(t *testing.T) { //nolint:paralleltest // see simulate
+func TestLocateQueriesOnlyWhilePeerIsMissing(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t, c := sim.t, newTrio(sim)
 		queriesIn := func(d time.Duration) uint64 {
 			before := c.witness.Counts().RequestsAnswered
-			pass(d)
+			advance(d)
 			return c.witness.Counts().RequestsAnswered - before
 		}
 		if got := queriesIn(20 * time.Minute); got > 0 {
-			t.Errorf("%d queries while nobody is missing", got)
+			t.Errorf("queries while no peer is missing = %d, want 0", got)
 		}
 		c.mover.stop()
 		if got := queriesIn(10 * time.Minute); got < 90 || got > 101 || c.witness.Counts().RequestsRefused > 0 {
@@ -214,7 +214,7 @@ func TestSimulatedLocateTraffic(t *testing.T) { //nolint:paralleltest // see sim
 }
 
 // A former member may stay in the bootstrap list. It is not dialed, so it is not reported as unreachable.
-func TestSimulatedDisallowedBootstrap(t *testing.T) { //nolint:paralleltest // see simulate
+func TestDisallowedBootstrapIsNotReported(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		boot := start(t, sim.host(1), gossip.Config{})
@@ -222,18 +222,18 @@ func TestSimulatedDisallowedBootstrap(t *testing.T) { //nolint:paralleltest // s
 		host := sim.host(2)
 		host.Allow = func(peer.ID) bool { return allowed.Load() }
 		n := start(t, host, boot.via())
-		pass(time.Minute)
+		advance(time.Minute)
 		if strings.Contains(n.log.String(), "unreachable") {
-			t.Errorf("warned about a peer that is not allowed:\n%s", n.log)
+			t.Errorf("want no warning about a peer that is not allowed:\n%s", n.log)
 		}
 		allowed.Store(true)
-		pass(time.Minute)
+		advance(time.Minute)
 		eventually(t, "connection once it is allowed", meshed(boot, n))
 	})
 }
 
 // 'doctor' connects with the node's key but none of its protocols, and libp2p remembers only the latest list.
-func TestSimulatedProbeBesideRunningNode(t *testing.T) { //nolint:paralleltest // see simulate
+func TestProbeDoesNotDisconnectRunningNode(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t, c := sim.t, newTrio(sim)
 		cfg := sim.host(8)
@@ -243,24 +243,24 @@ func TestSimulatedProbeBesideRunningNode(t *testing.T) { //nolint:paralleltest /
 			t.Fatal(err)
 		}
 		_, err = gossip.Probe(t.Context(), doctor, c.witness.info(), "test")
-		pass(time.Second)
+		advance(time.Second)
 		if err = errors.Join(err, doctor.Close()); err != nil {
 			t.Fatal(err)
 		}
-		pass(30 * time.Second)
+		advance(30 * time.Second)
 		if peers := c.witness.Peers(); len(peers) != 2 {
 			t.Errorf("the probed node's peers are %v, want both other nodes", peers)
 		}
 	})
 }
 
-// A host accepts connections before its network runs.
-func TestSimulatedMoveWhileWitnessStarts(t *testing.T) { //nolint:paralleltest // see simulate
+// A host accepts connections before its network runs, so the mover can connect to the witness in that window.
+func TestMoveDuringWitnessStartupIsFound(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t, c := sim.t, newTrio(sim)
 		c.mover.stop()
 		c.witness.stop()
-		pass(2 * time.Second)
+		advance(2 * time.Second)
 		host, err := gossip.NewHost(c.witnessHost)
 		if err != nil {
 			t.Fatal(err)
@@ -271,14 +271,14 @@ func TestSimulatedMoveWhileWitnessStarts(t *testing.T) { //nolint:paralleltest /
 			t.Fatal(err)
 		}
 		c.startMover(6)
-		pass(time.Second)
+		advance(time.Second)
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- witness.Run(ctx) }()
 		defer func() {
 			cancel()
 			if err := errors.Join(<-done, witness.Close(), host.Close()); err != nil {
-				t.Error(err)
+				t.Errorf("stop the witness: %v", err)
 			}
 		}()
 		c.awaitFound(time.Minute)

@@ -24,7 +24,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
-	// timeout ends a wait on real sockets; a good run takes a tenth of it.
+	// timeout limits each wait on real sockets. A normal run takes a tenth of it.
 	timeout = 20 * time.Second
 	reports = "/gossip-price/2/test/reports"
 )
@@ -60,7 +60,8 @@ func addrs(texts ...string) (out []multiaddr.Multiaddr) {
 
 func loopback() []multiaddr.Multiaddr { return addrs("/ip4/127.0.0.1/tcp/0") }
 
-// inbox is a validator that remembers when it first saw each message. It rejects "bad..", and ignores "old..".
+// inbox is a validator that records when it first saw each message. It rejects messages that start with "bad", and
+// ignores repeats and those that start with "old".
 type inbox struct {
 	mu    sync.Mutex
 	first map[string]time.Time
@@ -113,13 +114,13 @@ func (n *testNode) info() peer.AddrInfo {
 	return peer.AddrInfo{ID: n.host.ID(), Addrs: n.host.Addrs()}
 }
 
-// via returns the configuration of a node that knows only this one.
+// via returns a configuration with this node as the only bootstrap node.
 func (n *testNode) via() gossip.Config {
 	return gossip.Config{Bootstrap: []peer.AddrInfo{n.info()}}
 }
 
-// start runs a node until the test ends or stop is called. By default it has the topic reports, with messages of 1 KiB
-// at most, and listens on a free port. An empty, non-nil list of topics makes a bootstrap node.
+// start runs a node until the test ends or stop is called. By default, the node listens on a free port and joins
+// the reports topic with a 1 KiB message limit. An empty, non-nil topic list makes it a bootstrap node.
 func start(t *testing.T, hc gossip.HostConfig, nc gossip.Config) *testNode {
 	t.Helper()
 	node := &testNode{inbox: &inbox{}, log: &logBuffer{}}
@@ -143,7 +144,7 @@ func start(t *testing.T, hc gossip.HostConfig, nc gossip.Config) *testNode {
 	if node.host, err = gossip.NewHost(hc); err != nil {
 		t.Fatal(err)
 	}
-	if len(hc.Options) > 0 { // a simulated transport: this is a bubble
+	if len(hc.Options) > 0 { // a simulated transport, so this runs in a synctest bubble
 		synctest.Wait()
 	}
 	if node.Network, err = gossip.New(node.host, nc); err != nil {
@@ -175,7 +176,7 @@ func startBootstrap(t *testing.T, hc gossip.HostConfig, nc gossip.Config) *testN
 	return start(t, hc, nc)
 }
 
-// newHost starts a host without a network, on a new key.
+// newHost starts a host with a new key and no network.
 func newHost(t *testing.T, hc gossip.HostConfig) *gossip.Host {
 	t.Helper()
 	hc.Key = newKey(t)
@@ -187,7 +188,7 @@ func newHost(t *testing.T, hc gossip.HostConfig) *gossip.Host {
 	return h
 }
 
-// eventually waits for a condition on the test's clock.
+// eventually polls until ok returns true, in virtual time if the test uses it.
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	ticker := time.NewTicker(20 * time.Millisecond)
@@ -197,7 +198,7 @@ func eventually(t *testing.T, what string, ok func() bool) {
 		select {
 		case <-ticker.C:
 		case <-deadline:
-			t.Fatalf("not in %v: %s", timeout, what)
+			t.Fatalf("timed out after %v waiting for: %s", timeout, what)
 		}
 	}
 }
@@ -209,7 +210,7 @@ func (n *testNode) publish(t *testing.T, data string) {
 	}
 }
 
-// meshed reports whether each of the nodes has all others in the topic.
+// meshed reports whether every node sees all the others in the topic.
 func meshed(nodes ...*testNode) func() bool {
 	return func() bool {
 		for _, n := range nodes {
@@ -221,7 +222,7 @@ func meshed(nodes ...*testNode) func() bool {
 	}
 }
 
-// received reports whether each of the nodes has got the message.
+// received reports whether every node has received the message.
 func received(data string, nodes ...*testNode) func() bool {
 	return func() bool {
 		for _, n := range nodes {
@@ -233,7 +234,7 @@ func received(data string, nodes ...*testNode) func() bool {
 	}
 }
 
-// logBuffer is a bytes.Buffer for several goroutines.
+// logBuffer is a bytes.Buffer that is safe for concurrent use.
 type logBuffer struct {
 	mu  sync.Mutex
 	buf bytes.Buffer

@@ -18,84 +18,84 @@ func testPeer(i int) peer.AddrInfo {
 	return peer.AddrInfo{ID: peer.ID(fmt.Sprint("peer", i)), Addrs: []multiaddr.Multiaddr{a}}
 }
 
-func nobody(peer.ID, time.Time) bool { return false }
+func noneBanned(peer.ID, time.Time) bool { return false }
 
 func contains(infos []peer.AddrInfo, i int) bool {
 	return slices.ContainsFunc(infos, func(info peer.AddrInfo) bool { return info.ID == testPeer(i).ID })
 }
 
-func TestRetriesGrowToTheirCap(t *testing.T) {
+func TestDialBackoffGrowsToItsCap(t *testing.T) {
 	t.Parallel()
 	s, now, id := newPeerStore(), epoch(), testPeer(0).ID
 	s.add(testPeer(0), true)
 	for try := 1; try < 200; try++ {
-		if due := s.beginDials(now, 0, nobody); len(due) != 1 || len(due[0].Addrs) != 1 {
-			t.Fatalf("try %d: due %v", try, due)
+		if due := s.beginDials(now, 0, noneBanned); len(due) != 1 || len(due[0].Addrs) != 1 {
+			t.Fatalf("try %d: due = %v, want one peer with one address", try, due)
 		}
-		if again := s.beginDials(now, 0, nobody); len(again) > 0 {
-			t.Fatal("dialled twice at once")
+		if again := s.beginDials(now, 0, noneBanned); len(again) > 0 {
+			t.Fatalf("try %d: due during a dial = %v, want none", try, again)
 		}
 		next := s.dialFailed(id, true, now)
 		pause := next.pause
 		if next.failures != try || !next.bootstrap {
-			t.Fatalf("try %d: %d failures, bootstrap %v", try, next.failures, next.bootstrap)
+			t.Fatalf("try %d: failures = %d, bootstrap = %t, want %d and true", try, next.failures, next.bootstrap, try)
 		}
 		want := min(minRetryDelay<<min(try-1, 10), maxRetryDelay)
 		if pause < want*7/10 || pause > want*13/10 {
 			t.Fatalf("try %d: pause %v, want about %v", try, pause, want)
 		}
-		if early := s.beginDials(now.Add(pause-1), 0, nobody); len(early) > 0 {
-			t.Fatalf("try %d: dialled too early", try)
+		if early := s.beginDials(now.Add(pause-1), 0, noneBanned); len(early) > 0 {
+			t.Fatalf("try %d: due before the %v backoff ended = %v, want none", try, pause, early)
 		}
 		now = now.Add(pause)
 	}
 	if banned := s.beginDials(now, 0, func(peer.ID, time.Time) bool { return true }); len(banned) > 0 {
-		t.Error("dialled a banned peer")
+		t.Errorf("due while banned = %v, want none", banned)
 	}
 }
 
-func TestPeerThatDisconnectsAtOnceKeepsItsPause(t *testing.T) {
+func TestFlappingPeerKeepsItsBackoff(t *testing.T) {
 	t.Parallel()
 	s, now := newPeerStore(), epoch()
-	meet := func(d time.Duration) {
+	connectFor := func(d time.Duration) {
 		s.update([]peer.AddrInfo{testPeer(0)}, now)
 		now = now.Add(d)
 		s.update(nil, now)
 	}
 	for range 10 {
-		meet(time.Second)
+		connectFor(time.Second)
 	}
-	if due := s.beginDials(now.Add(10*time.Second), 0, nobody); len(due) > 0 {
-		t.Error("a peer that disconnects at once is dialled within 10 s")
+	if due := s.beginDials(now.Add(10*time.Second), 0, noneBanned); len(due) > 0 {
+		t.Errorf("due 10s after repeated disconnects = %v, want none", due)
 	}
-	meet(stableAfter)
-	if due := s.beginDials(now, 0, nobody); len(due) != 1 {
-		t.Error("a peer that was lost after a steady connection is not dialled at once")
+	connectFor(stableAfter)
+	if due := s.beginDials(now, 0, noneBanned); len(due) != 1 {
+		t.Errorf("due right after a stable connection ended = %v, want the peer", due)
 	}
 }
 
-func TestDialsAreBounded(t *testing.T) {
+func TestConcurrentDialsAreLimited(t *testing.T) {
 	t.Parallel()
 	s := newPeerStore()
 	for i := range 2 * maxDials {
 		s.add(testPeer(i), false)
 	}
-	if due := s.beginDials(epoch(), 0, nobody); len(due) != maxDials {
+	if due := s.beginDials(epoch(), 0, noneBanned); len(due) != maxDials {
 		t.Errorf("%d dials at once, want %d", len(due), maxDials)
 	}
 	s.add(testPeer(1000), true)
-	if due := s.beginDials(epoch(), 0, nobody); len(due) != 1 || due[0].ID != testPeer(1000).ID {
-		t.Errorf("the bootstrap node waits for other dials: %v", due)
+	if due := s.beginDials(epoch(), 0, noneBanned); len(due) != 1 || due[0].ID != testPeer(1000).ID {
+		t.Errorf("due at the dial limit = %v, want the bootstrap node", due)
 	}
 	s = newPeerStore()
 	s.add(testPeer(0), false)
 	s.add(testPeer(1), true)
-	if due := s.beginDials(epoch(), enoughMembers, nobody); len(due) != 1 || due[0].ID != testPeer(1).ID {
-		t.Errorf("dials %v with enough members, want the bootstrap node alone", due)
+	if due := s.beginDials(epoch(), enoughMembers, noneBanned); len(due) != 1 || due[0].ID != testPeer(1).ID {
+		t.Errorf("due with enough members = %v, want only the bootstrap node", due)
 	}
 }
 
-func TestWhichFailedPeersAreForgotten(t *testing.T) {
+func TestDisallowedPeerIsForgottenUnlessBootstrap(t *testing.T) {
 	t.Parallel()
 	s := newPeerStore()
 	for i := range 4 {
@@ -103,12 +103,13 @@ func TestWhichFailedPeersAreForgotten(t *testing.T) {
 		s.dialFailed(testPeer(i).ID, i < 2, epoch()) // the last two are not allowed
 	}
 	if infos := s.known(); len(infos) != 3 || contains(infos, 2) {
-		t.Errorf("known are %v, want all but the third", infos)
+		t.Errorf("known = %v, want all but the third", infos)
 	}
 }
 
-// A peer's own addresses replace what was known, beside those that the operator configured. What others say never does.
-func TestAddresses(t *testing.T) {
+// A peer's own addresses replace the stored ones, except those that the operator configured. Addresses from third
+// parties never do.
+func TestAnnouncedAddressesReplaceStoredOnes(t *testing.T) {
 	t.Parallel()
 	s, now := newPeerStore(), epoch()
 	at := func(from, to int) (out []multiaddr.Multiaddr) {
@@ -121,36 +122,37 @@ func TestAddresses(t *testing.T) {
 	s.add(peer.AddrInfo{ID: "b", Addrs: at(1, 2)}, true)
 	s.add(peer.AddrInfo{ID: "k", Addrs: at(0, 1)}, false)
 	if got := s.announced("k"); got != nil {
-		t.Errorf("addresses of an earlier run count as its own: %v", got)
+		t.Errorf("announced = %v, want none for addresses from an earlier run", got)
 	}
 	s.update([]peer.AddrInfo{{ID: "b", Addrs: at(5, 6)}, {ID: "k", Addrs: at(10, 30)}}, now)
 	if got := s.announced("k"); len(got) != 20 {
-		t.Errorf("%d of the 20 addresses of a machine with containers", len(got))
+		t.Errorf("announced addresses = %d, want all 20, as on a container host", len(got))
 	}
 	s.update([]peer.AddrInfo{{ID: "b"}, {ID: "k", Addrs: at(10, 50)}}, now)
 	s.update([]peer.AddrInfo{{ID: "b"}, {ID: "k"}}, now)
 	s.add(peer.AddrInfo{ID: "k", Addrs: at(50, 51)}, false)
 	want := "[/ip4/10.0.0.0/tcp/8000 /ip4/10.0.0.1/tcp/8000 /ip4/10.0.0.5/tcp/8000]"
 	if got := fmt.Sprint(s.announced("b")); got != want {
-		t.Errorf("a bootstrap node at %s", got)
+		t.Errorf("bootstrap node's addresses = %s, want %s", got, want)
 	}
 	if got := s.announced("k"); len(got) != maxAddrs || !got[0].Equal(testPeer(10).Addrs[0]) {
-		t.Errorf("a peer at %v, want the first %d that it announced", got, maxAddrs)
+		t.Errorf("peer's addresses = %v, want the first %d that it announced", got, maxAddrs)
 	}
 
 	s.update(nil, now.Add(time.Hour))
 	s.dialFailed("k", true, now.Add(time.Hour))
 	if s.announced("k") == nil {
-		t.Error("the own addresses are doubted after one failure")
+		t.Error("announced = nil after one failed dial, want the addresses kept")
 	}
 	s.dialFailed("k", true, now.Add(time.Hour+outdatedAfter))
 	if s.announced("k") != nil {
-		t.Error("the own addresses are never doubted")
+		t.Errorf("announced = %v after failing for %v, want nil", s.announced("k"), outdatedAfter)
 	}
 }
 
-// When a peer is back that could not be reached, the others are dialled at once. A new peer changes nothing.
-func TestHealedNetwork(t *testing.T) {
+// When an unreachable peer returns, the network has probably healed, so the other peers are dialed immediately. A
+// new peer doesn't have that effect.
+func TestReturningPeerResetsOthersBackoff(t *testing.T) {
 	t.Parallel()
 	s, now := newPeerStore(), epoch()
 	for i := range 5 {
@@ -160,17 +162,18 @@ func TestHealedNetwork(t *testing.T) {
 		}
 	}
 	s.update([]peer.AddrInfo{testPeer(9)}, now)
-	if due := s.beginDials(now, 1, nobody); len(due) > 0 {
-		t.Errorf("a new peer has %d missed peers dialled", len(due))
+	if due := s.beginDials(now, 1, noneBanned); len(due) > 0 {
+		t.Errorf("dials after a new peer connected = %d, want 0", len(due))
 	}
 	s.update([]peer.AddrInfo{testPeer(9), testPeer(0)}, now)
-	if due := s.beginDials(now, 2, nobody); len(due) != 4 {
-		t.Errorf("%d of 4 missed peers are dialled when one is back", len(due))
+	if due := s.beginDials(now, 2, noneBanned); len(due) != 4 {
+		t.Errorf("dials after a missing peer returned = %d, want 4", len(due))
 	}
 }
 
-// A peer that is missed for a month is forgotten, unless it is a bootstrap node or nobody else is connected either.
-func TestMissedPeersAreForgotten(t *testing.T) {
+// A peer that has been missing for a month is forgotten, unless it is a bootstrap node or no other peer is
+// connected.
+func TestLongMissingPeersAreForgotten(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		after         time.Duration
@@ -181,9 +184,10 @@ func TestMissedPeersAreForgotten(t *testing.T) {
 			s.add(testPeer(i), i == 0)
 			s.dialFailed(testPeer(i).ID, true, epoch())
 		}
-		due, infos := s.beginDials(epoch().Add(c.after), c.members, nobody), s.known()
+		due, infos := s.beginDials(epoch().Add(c.after), c.members, noneBanned), s.known()
 		if len(due) != c.want || len(infos) != c.want || !contains(infos, 0) {
-			t.Errorf("after %v with %d members: dials %v, knows %v", c.after, c.members, due, infos)
+			t.Errorf("after %v with %d members: due = %v, known = %v, want %d each, including the bootstrap node",
+				c.after, c.members, due, infos, c.want)
 		}
 	}
 }
@@ -213,12 +217,13 @@ func TestPeerStoreStaysBounded(t *testing.T) {
 			s.update(members, now)
 		}
 		if len(s.entries) > maxEntries || s.entries[testPeer(0).ID] == nil {
-			t.Fatalf("%d entries, the bootstrap node is %v", len(s.entries), s.entries[testPeer(0).ID])
+			t.Fatalf("entries = %d, bootstrap entry = %v, want at most %d, including the bootstrap node",
+				len(s.entries), s.entries[testPeer(0).ID], maxEntries)
 		}
 	})
 }
 
-func TestPeerStoreFullOfMembers(t *testing.T) {
+func TestFullPeerStoreEvictsOnlyAbsentPeers(t *testing.T) {
 	t.Parallel()
 	s := newPeerStore()
 	var members []peer.AddrInfo
@@ -226,17 +231,17 @@ func TestPeerStoreFullOfMembers(t *testing.T) {
 		members = append(members, testPeer(i))
 	}
 	if changes := s.update(members, epoch()); len(changes) != maxEntries {
-		t.Errorf("%d members were taken in", len(changes))
+		t.Errorf("members added = %d, want %d", len(changes), maxEntries)
 	}
 	s.update(members[1:maxEntries], epoch().Add(time.Second))
 	s.add(testPeer(maxEntries), false)
 	if s.entries[testPeer(maxEntries).ID] == nil {
-		t.Error("an absent peer did not make room")
+		t.Error("the new peer was not added, want it to evict an absent peer")
 	}
 }
 
-// The same peers in the same order leave the same list for the next run, also if some have to make room.
-func TestSamePeersSameList(t *testing.T) {
+// Adding the same peers in the same order must save the same list for the next run, even if some are evicted.
+func TestPeerEvictionIsDeterministic(t *testing.T) {
 	t.Parallel()
 	list := func() string {
 		s := newPeerStore()
@@ -247,6 +252,6 @@ func TestSamePeersSameList(t *testing.T) {
 	}
 	first := list()
 	if list() != first {
-		t.Error("two runs leave different lists")
+		t.Errorf("a second run produced a different list, want:\n%s", first)
 	}
 }

@@ -17,20 +17,20 @@ func testTopic() TopicConfig {
 	return TopicConfig{Name: "t", MaxBytes: 1000, Limit: func() Limit { return limit }}
 }
 
-// An honest peer sends, in any order and lump, all that the limit has in each period, each message up to twice. After a
-// cut it sends four periods at once.
+// An honest peer may send the full limit in each period, in bursts of any size, and each message up to twice.
+// After a partition, it sends four periods' worth at once.
 func TestHonestPeersAreNotLimited(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		l, now := newLimiter([]TopicConfig{testTopic()}), epoch()
 		send := func(n int) {
 			if within, _ := l.spend("peer", cost{messages: n, control: n, bytes: n * (100 + overhead)}, now); !within {
-				t.Fatalf("%d messages are beyond the budget", n)
+				t.Fatalf("a burst of %d messages exceeded the budget, want it allowed", n)
 			}
 		}
 		for range 50 {
 			start := now
-			for due := 2*20 - 1; due > 0; { // one less: the meters round
+			for due := 2*20 - 1; due > 0; { // one fewer, to allow for rounding
 				now = now.Add(time.Duration(rapid.IntRange(0, int(start.Add(5*time.Second).Sub(now))).Draw(t, "gap")))
 				n := rapid.IntRange(1, due).Draw(t, "lump")
 				due -= n
@@ -43,8 +43,8 @@ func TestHonestPeersAreNotLimited(t *testing.T) {
 	})
 }
 
-// What is beyond the budget is dropped, and a peer that goes on is banned.
-func TestExcess(t *testing.T) {
+// Traffic over the budget is dropped, and counts as a flood once it reaches twice the burst.
+func TestExcessTrafficIsDroppedThenFlagged(t *testing.T) {
 	t.Parallel()
 	b := newBudget([]TopicConfig{testTopic()})
 	for name, c := range map[string]struct {
@@ -58,14 +58,15 @@ func TestExcess(t *testing.T) {
 		for i := range 2*int(c.burst) + 2 {
 			within, flood := l.spend("peer", c.cost, epoch())
 			if within != (i < int(c.burst)) || flood && i < 2*int(c.burst)-1 || !flood && i > 2*int(c.burst) {
-				t.Fatalf("%s: number %d of %v: within %v, flood %v", name, i, c.burst, within, flood)
+				t.Fatalf("%s: send %d: within = %t, flood = %t, want within up to the burst of %v and flood from twice that",
+					name, i, within, flood, c.burst)
 			}
 		}
 	}
 }
 
-// A limit may change while the node runs. Messages that were sent under a higher one still fit.
-func TestLimitChanges(t *testing.T) {
+// A limit can change at runtime. It falls slowly, so that messages sent under the higher limit still fit.
+func TestBudgetRisesAtOnceAndFallsSlowly(t *testing.T) {
 	t.Parallel()
 	messages := 10
 	l := newLimiter([]TopicConfig{{MaxBytes: 100, Limit: func() Limit {
@@ -75,41 +76,42 @@ func TestLimitChanges(t *testing.T) {
 	messages = 1000
 	l.refresh()
 	if l.budget.messages != (rateLimit{repeats * 1000, burstPeriods * 1000}) {
-		t.Errorf("raised to %+v", l.budget)
+		t.Errorf("raised budget = %+v, want a rate of %v and a burst of %v",
+			l.budget.messages, repeats*1000, burstPeriods*1000)
 	}
 	messages = 10
 	l.refresh()
 	if got := l.budget.messages.burst; got < 0.99*burstPeriods*1000 {
-		t.Errorf("sank to %v at once", got)
+		t.Errorf("burst right after lowering the limit = %v, want at least %v", got, 0.99*burstPeriods*1000)
 	}
 	for range 2 * 60 * 60 {
 		l.refresh()
 	}
 	if l.budget != small {
-		t.Errorf("sank to %+v, want %+v", l.budget, small)
+		t.Errorf("budget long after lowering the limit = %+v, want %+v", l.budget, small)
 	}
 	unset := newBudget([]TopicConfig{{MaxBytes: 1}})
 	if unset.messages != (rateLimit{repeats * 1024, burstPeriods * 1024}) || unset.bytes.rate < repeats*8<<20 {
-		t.Errorf("without a limit: %+v", unset)
+		t.Errorf("default budget = %+v, want one based on 1024 messages and 8 MiB per second", unset)
 	}
 }
 
-// One invalid message in five minutes is forgiven; five within a few minutes are not.
-func TestInvalidMessagesAreForgiven(t *testing.T) {
+// One invalid message every five minutes is tolerated, but five within a few minutes cause a ban.
+func TestOnlyFrequentInvalidMessagesCauseBan(t *testing.T) {
 	t.Parallel()
 	l := newLimiter(nil)
 	for i := range 100 {
 		if l.countInvalid("seldom", epoch().Add(time.Duration(i)*invalidDecay)) {
-			t.Fatalf("banned after %d", i)
+			t.Fatalf("banned at infrequent message %d, want no ban", i)
 		}
 	}
 	for i := range maxInvalid {
 		if got := l.countInvalid("often", epoch().Add(time.Duration(i)*time.Minute)); got != (i == maxInvalid-1) {
-			t.Errorf("number %d: banned %v", i, got)
+			t.Errorf("frequent message %d: banned = %t, want %t", i, got, i == maxInvalid-1)
 		}
 	}
 	if n := l.score("seldom", epoch().Add(time.Hour*24)); n != 0 {
-		t.Errorf("score %v after a day", n)
+		t.Errorf("score after a day = %v, want 0", n)
 	}
 }
 
@@ -118,26 +120,27 @@ func TestBansEndAndAreBounded(t *testing.T) {
 	b := newBans()
 	for i := range maxBans + 10 {
 		if !b.add(testPeer(i).ID, epoch().Add(time.Duration(i)*time.Millisecond)) {
-			t.Fatal("banned already")
+			t.Fatalf("add(peer %d) = false, want a new ban", i)
 		}
 	}
 	now := epoch().Add(time.Minute)
 	if n := b.Len(); n != maxBans || b.add(testPeer(20).ID, now) {
-		t.Errorf("%d bans", n)
+		t.Errorf("bans = %d, want %d, with peer 20 already banned", n, maxBans)
 	}
 	if b.has(testPeer(9).ID, now) || !b.has(testPeer(10).ID, now) {
-		t.Error("it was not the oldest ban that was lifted")
+		t.Errorf("peer 9 banned = %t, peer 10 banned = %t, want only the 10 oldest bans evicted",
+			b.has(testPeer(9).ID, now), b.has(testPeer(10).ID, now))
 	}
 	last := testPeer(maxBans + 9).ID
 	end := epoch().Add((maxBans+9)*time.Millisecond + banTime)
 	if !b.has(last, end.Add(-1)) || b.has(last, end) {
-		t.Error("a ban does not end in time")
+		t.Errorf("the last ban did not end exactly at %v", end)
 	}
 }
 
-// 1000 nodes may be behind one address: each has a connection with a few streams. But one address can't take all
-// connections.
-func TestManyNodesBehindOneAddress(t *testing.T) {
+// One IP address must have room for 1,000 nodes, each with a connection and a few streams, but must not be able to
+// use up all connections.
+func TestConnectionsPerAddressAreLimited(t *testing.T) {
 	t.Parallel()
 	for _, addr := range []string{"/ip4/10.1.2.3/tcp/8000", "/ip6/2001:db8::1/tcp/8000", "/ip4/10.1.2.3/udp/8/quic-v1"} {
 		m, err := newResourceManager(false)
@@ -161,18 +164,18 @@ func TestManyNodesBehindOneAddress(t *testing.T) {
 			}
 		}
 		if opened < 1000 || opened > maxPerAddress {
-			t.Errorf("%s: %d connections", addr, opened)
+			t.Errorf("%s: connections = %d, want 1000 to %d", addr, opened, maxPerAddress)
 		}
 		if _, err := m.OpenConnection(network.DirInbound, true, multiaddr.StringCast("/ip4/10.1.2.4/tcp/8000")); err != nil {
-			t.Errorf("another address: %v", err)
+			t.Errorf("connection from another address: error = %v, want none", err)
 		}
 		if err := m.Close(); err != nil {
-			t.Error(err)
+			t.Errorf("close: %v", err)
 		}
 	}
 }
 
-// One address that opens connections and finishes no handshake leaves room for others.
+// An address that opens connections and never finishes a handshake must leave room for others.
 func TestOneAddressCannotHoldAllHandshakes(t *testing.T) {
 	t.Parallel()
 	m, err := newResourceManager(false)
@@ -186,14 +189,14 @@ func TestOneAddressCannotHoldAllHandshakes(t *testing.T) {
 			break
 		}
 	}
-	const later = 15 * connRate // until the library closes the first
+	const later = 15 * connRate // opened before libp2p times out the first ones
 	if opened < 1000 || opened+later > maxHandshakes {
-		t.Errorf("one address opened %d at once, and %d later: of %d", opened, later, maxHandshakes)
+		t.Errorf("one address opened %d at once and can open %d more, want at least 1000 at once and at most %d in total",
+			opened, later, maxHandshakes)
 	}
 }
 
-// One peer can't take the connections of all.
-func TestConnectionsOfOnePeer(t *testing.T) {
+func TestConnectionsPerPeerAreLimited(t *testing.T) {
 	t.Parallel()
 	m, err := newResourceManager(false)
 	if err != nil {
@@ -211,15 +214,15 @@ func TestConnectionsOfOnePeer(t *testing.T) {
 		}
 	}
 	if opened < 4 || opened > 16 { // both sides may dial at once, over several transports
-		t.Errorf("%d connections", opened)
+		t.Errorf("connections = %d, want 4 to 16", opened)
 	}
 }
 
-func TestMessageID(t *testing.T) {
+func TestMessageIDHashesTopicAndData(t *testing.T) {
 	t.Parallel()
 	topic := "a"
 	want := sha256.Sum256([]byte("a\x00bc"))
 	if got := messageID(&pb.Message{Topic: &topic, Data: []byte("bc")}); got != string(want[:]) {
-		t.Errorf("%x, want sha256(topic, a zero byte, data) %x", got, want)
+		t.Errorf("messageID = %x, want sha256(topic, a zero byte, data) = %x", got, want)
 	}
 }

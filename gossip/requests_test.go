@@ -22,7 +22,7 @@ const (
 	maxResponse = 1 << 20
 )
 
-// serving returns a configuration with the protocol echo. A nil handler returns the request.
+// serving returns a configuration that serves the echo protocol. With a nil handler, it echoes the request.
 func serving(handler gossip.Handler) gossip.Config {
 	if handler == nil {
 		handler = func(_ context.Context, _ peer.ID, request []byte) ([]byte, error) { return request, nil }
@@ -43,40 +43,40 @@ func startPair(t *testing.T, handler gossip.Handler) (server, client *testNode) 
 	return server, client
 }
 
-func TestRequest(t *testing.T) {
+func TestRequestSucceedsOnlyWithinSizeAndProtocol(t *testing.T) {
 	t.Parallel()
 	server, client := startPair(t, nil)
 	sizes := []int{0, 5, 1024}
-	for i := range 100 { // one after the other: none is taken for a concurrent one
+	for i := range 100 { // sequential requests must not be mistaken for concurrent ones
 		request := bytes.Repeat([]byte("x"), sizes[i%len(sizes)])
 		response, err := client.Request(t.Context(), server.host.ID(), echo, request)
 		if err != nil || !bytes.Equal(response, request) {
-			t.Fatalf("request %d of %d bytes: %d bytes, %v", i, len(request), len(response), err)
+			t.Fatalf("request %d: got %d bytes, %v, want the %d bytes echoed", i, len(response), err, len(request))
 		}
 	}
 	if _, err := client.Request(t.Context(), server.host.ID(), echo, make([]byte, 1025)); err == nil {
-		t.Error("a request that is too long was answered")
+		t.Error("a request of 1025 bytes succeeded, want an error")
 	}
 	if _, err := client.Request(t.Context(), server.host.ID(), "/other", nil); err == nil {
-		t.Error("sent a request by an unknown protocol")
+		t.Error("a request with an unknown protocol succeeded, want an error")
 	}
 	if c := server.Counts(); c.RequestsAnswered != 100 || c.RequestsRefused != 1 {
-		t.Errorf("counts: %d answered, %d refused", c.RequestsAnswered, c.RequestsRefused)
+		t.Errorf("requests served = %d, rejected = %d, want 100 and 1", c.RequestsAnswered, c.RequestsRefused)
 	}
 	other := start(t, gossip.HostConfig{}, client.via()) // without the protocol
 	eventually(t, "mesh", func() bool { return len(other.Peers()) > 0 && client.Topic(reports).Peers() == 2 })
 	if _, err := client.Request(t.Context(), other.host.ID(), echo, nil); err == nil {
-		t.Error("a peer without the protocol answered")
+		t.Error("a request to a peer without the protocol succeeded, want an error")
 	}
 }
 
-// A peer gets one response at a time. Its concurrent requests are refused.
-func TestConcurrentRequests(t *testing.T) {
+// Each peer is served one request at a time.
+func TestConcurrentRequestFromPeerIsRejected(t *testing.T) {
 	t.Parallel()
-	var running, most atomic.Int32
+	var running, peak atomic.Int32
 	release := make(chan struct{})
 	server, client := startPair(t, func(ctx context.Context, _ peer.ID, request []byte) ([]byte, error) {
-		most.Store(max(most.Load(), running.Add(1)))
+		peak.Store(max(peak.Load(), running.Add(1)))
 		defer running.Add(-1)
 		if string(request) == "wait" {
 			select {
@@ -93,22 +93,21 @@ func TestConcurrentRequests(t *testing.T) {
 	}()
 	eventually(t, "the first request", func() bool { return running.Load() == 1 })
 	if _, err := client.Request(t.Context(), server.host.ID(), echo, []byte("x")); err == nil {
-		t.Error("a concurrent request was answered")
+		t.Error("a concurrent request succeeded, want an error")
 	}
 	close(release)
 	if err := <-first; err != nil {
-		t.Errorf("the first request: %v", err)
+		t.Errorf("the first request failed: %v", err)
 	}
 	if _, err := client.Request(t.Context(), server.host.ID(), echo, []byte("x")); err != nil {
-		t.Errorf("a request after it: %v", err)
+		t.Errorf("a request after the first one finished failed: %v", err)
 	}
-	if most.Load() != 1 {
-		t.Errorf("%d handlers at once", most.Load())
+	if peak.Load() != 1 {
+		t.Errorf("peak concurrent handlers = %d, want 1", peak.Load())
 	}
 }
 
-// A peer that goes on sending requests that are refused is banned.
-func TestRequestFlood(t *testing.T) {
+func TestRepeatedRejectedRequestsBanPeer(t *testing.T) {
 	t.Parallel()
 	for name, request := range map[string][]byte{"concurrent": {1, 'x'}, "too long": {0xff, 0x7f}} {
 		t.Run(name, func(t *testing.T) {
@@ -119,7 +118,7 @@ func TestRequestFlood(t *testing.T) {
 			}))
 			a := newAttacker(t, gossip.HostConfig{}, server, false)
 			var senders sync.WaitGroup
-			for range 8 { // one may wait for the first response
+			for range 8 { // one of them may block on the first response
 				senders.Go(func() {
 					for i := 0; i < 500 && a.connected(); i++ {
 						if s, err := a.host.NewStream(t.Context(), server.host.ID(), echo); err == nil {
@@ -136,73 +135,74 @@ func TestRequestFlood(t *testing.T) {
 	}
 }
 
-func TestBadRequests(t *testing.T) {
+func TestInvalidRequestsBanPeer(t *testing.T) {
 	t.Parallel()
 	server, client := startPair(t, func(context.Context, peer.ID, []byte) ([]byte, error) {
 		return nil, fmt.Errorf("read: %w", gossip.ErrInvalid)
 	})
 	for range 5 {
 		if _, err := client.Request(t.Context(), server.host.ID(), echo, nil); err == nil {
-			t.Error("answered")
+			t.Error("an invalid request succeeded, want an error")
 		}
 	}
 	eventually(t, "ban", func() bool { return server.Counts().Banned == 1 })
 }
 
-// Peers answer too much, nothing, or too slowly. The request returns an error in time.
-func TestSimulatedBadResponses(t *testing.T) { //nolint:paralleltest // see simulate
+// Peers send oversized, malformed, missing or slow responses. A slow but steady response must still succeed.
+func TestRequestFailsPromptlyOnBadResponse(t *testing.T) { //nolint:paralleltest // see simulate
 	length := []byte{0x80, 0x80, 0x40} // maxResponse as varint
 	trickle := func(every time.Duration, chunk int) func(network.Stream) {
 		return func(s network.Stream) {
 			_, err := s.Write(length)
 			for sent := 0; err == nil && sent < maxResponse; sent += chunk {
-				pass(every)
+				advance(every)
 				_, err = s.Write(make([]byte, chunk))
 			}
 			_ = s.Close()
 		}
 	}
 	for name, c := range map[string]struct { //nolint:paralleltest // see simulate
-		answer func(network.Stream)
-		within time.Duration // 0 if the response is good
-		want   error
+		respond func(network.Stream)
+		within  time.Duration // 0 if the request must succeed
+		want    error
 	}{
-		"too long":  {func(s network.Stream) { _, _ = s.Write([]byte{0xff, 0xff, 0x7f}) }, time.Second, gossip.ErrTooLarge},
-		"no length": {func(s network.Stream) { _, _ = s.Write(bytes.Repeat([]byte{0xff}, 100)) }, time.Second, nil},
-		"half":      {func(s network.Stream) { _, _ = s.Write([]byte{5, 'x'}); _ = s.Close() }, time.Second, nil},
-		"more":      {func(s network.Stream) { _, _ = s.Write([]byte{1, 'x', 'y'}); _ = s.Close() }, time.Second, nil},
-		"reset":     {func(s network.Stream) { _ = s.Reset() }, time.Second, nil},
-		"silence":   {func(network.Stream) {}, 11 * time.Second, nil},
-		"no end":    {func(s network.Stream) { _, _ = s.Write([]byte{1, 'x'}) }, 11 * time.Second, nil},
-		"slow":      {trickle(time.Second, 1024), 11 * time.Second, nil},
-		"steady":    {trickle(4*time.Second, 32<<10), 0, nil},
+		"too long":      {func(s network.Stream) { _, _ = s.Write([]byte{0xff, 0xff, 0x7f}) }, time.Second, gossip.ErrTooLarge},
+		"no length":     {func(s network.Stream) { _, _ = s.Write(bytes.Repeat([]byte{0xff}, 100)) }, time.Second, nil},
+		"truncated":     {func(s network.Stream) { _, _ = s.Write([]byte{5, 'x'}); _ = s.Close() }, time.Second, nil},
+		"trailing data": {func(s network.Stream) { _, _ = s.Write([]byte{1, 'x', 'y'}); _ = s.Close() }, time.Second, nil},
+		"reset":         {func(s network.Stream) { _ = s.Reset() }, time.Second, nil},
+		"silence":       {func(network.Stream) {}, 11 * time.Second, nil},
+		"never closed":  {func(s network.Stream) { _, _ = s.Write([]byte{1, 'x'}) }, 11 * time.Second, nil},
+		"slow":          {trickle(time.Second, 1024), 11 * time.Second, nil},
+		"steady":        {trickle(4*time.Second, 32<<10), 0, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(sim *simNetwork) {
 				t := sim.t
 				client := start(t, sim.host(1), serving(nil))
 				server := startBootstrap(t, sim.host(2), client.via())
-				server.host.SetStreamHandler(echo, c.answer)
-				pass(time.Second)
+				server.host.SetStreamHandler(echo, c.respond)
+				advance(time.Second)
 				began := time.Now()
 				response, err := client.Request(t.Context(), server.host.ID(), echo, []byte("x"))
 				took := time.Since(began)
-				pass(5 * time.Second) // until the peer notices the end
+				advance(5 * time.Second) // let the peer notice that the stream ended
 				switch {
 				case c.within == 0:
 					if err != nil || len(response) != maxResponse {
-						t.Errorf("%d bytes after %v: %v", len(response), took, err)
+						t.Errorf("got %d bytes, %v after %v, want %d bytes", len(response), err, took, maxResponse)
 					}
 				case err == nil || took > c.within || c.want != nil && !errors.Is(err, c.want) || strings.Contains(err.Error(), "%!"):
-					t.Errorf("after %v: %v", took, err)
+					t.Errorf("error = %v after %v, want a well-formatted error within %v (sentinel: %v)",
+						err, took, c.within, c.want)
 				}
 			})
 		})
 	}
 }
 
-// A peer that asks on and on gets 4 MiB a second after the first 32 MiB.
-func TestSimulatedResponseRate(t *testing.T) { //nolint:paralleltest // see simulate
+// A peer that keeps sending requests gets 4 MiB per second after the first 32 MiB.
+func TestResponsesAreRateLimitedPerPeer(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		server := start(t, sim.host(1), serving(nil))
@@ -216,15 +216,16 @@ func TestSimulatedResponseRate(t *testing.T) { //nolint:paralleltest // see simu
 				t.Fatal(err)
 			}
 		}
-		// 160 are free, and 20 a second of the others; a request alone takes a round trip or two.
+		// The first 160 requests are free, and the rest are limited to 20 per second. Each also takes a round trip
+		// or two.
 		if took := time.Since(began); took < 12*time.Second || took > 400*250*time.Millisecond {
-			t.Errorf("400 requests took %v", took)
+			t.Errorf("400 requests took %v, want 12s to 100s", took)
 		}
 	})
 }
 
-// Close does not wait for a peer that sends half a request, or does not read the response.
-func TestCloseDuringRequest(t *testing.T) {
+// A peer sends half a request and then stalls.
+func TestCloseDoesNotWaitForPartialRequest(t *testing.T) {
 	t.Parallel()
 	server := start(t, gossip.HostConfig{}, serving(nil))
 	a := newAttacker(t, gossip.HostConfig{}, server, false)
@@ -238,6 +239,6 @@ func TestCloseDuringRequest(t *testing.T) {
 	began := time.Now()
 	server.stop()
 	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("stopped within %v", took)
+		t.Errorf("stopping took %v, want at most 5s", took)
 	}
 }

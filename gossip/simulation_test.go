@@ -21,22 +21,22 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
-// simNetwork is a simulated network. While it is cut, packets between its halves, the even and the odd hosts, are lost.
+// simNetwork is a simulated network. While cut is set, it is partitioned into even and odd hosts.
 type simNetwork struct {
-	t   *testing.T // the bubble's own
+	t   *testing.T // the synctest bubble's T
 	net *simnet.Simnet
 	cut atomic.Bool
 }
 
 const (
 	latency = 50 * time.Millisecond // one way
-	lost    = 24 * time.Hour        // a packet so late is a packet lost
+	lost    = 24 * time.Hour        // a delay this long amounts to packet loss
 )
 
-// simulate runs f in virtual time. It is not for parallel tests.
+// simulate runs f in virtual time. It changes GOMAXPROCS, so the calling test must not be parallel.
 func simulate(t *testing.T, f func(sim *simNetwork)) {
 	t.Helper()
-	// Timers of a bubble that fire on several processors confuse the race detector.
+	// Bubble timers that fire on several processors confuse the race detector.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, func(t *testing.T) {
 		sim := &simNetwork{t: t}
@@ -55,10 +55,10 @@ func (sim *simNetwork) latency(p *simnet.Packet) time.Duration {
 	return latency
 }
 
-// pass lets virtual time go by.
-func pass(d time.Duration) { <-time.After(d) }
+// advance lets virtual time pass.
+func advance(d time.Duration) { <-time.After(d) }
 
-// host configures the host with the number i.
+// host returns the configuration of host number i.
 func (sim *simNetwork) host(i int) gossip.HostConfig {
 	link := simnet.LinkSettings{BitsPerSecond: 20 * simlibp2p.OneMbps}
 	return gossip.HostConfig{
@@ -67,7 +67,7 @@ func (sim *simNetwork) host(i int) gossip.HostConfig {
 	}
 }
 
-func TestSimulatedCuts(t *testing.T) { //nolint:paralleltest // see simulate
+func TestMeshRecoversFromPartitions(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		boot := startBootstrap(t, sim.host(100), gossip.Config{})
@@ -83,39 +83,39 @@ func TestSimulatedCuts(t *testing.T) { //nolint:paralleltest // see simulate
 		exchange(t, nodes, "late")
 
 		sim.cut.Store(true)
-		pass(5 * time.Second)
+		advance(5 * time.Second)
 		nodes[0].publish(t, "across a short cut")
-		pass(5 * time.Second)
+		advance(5 * time.Second)
 		sim.cut.Store(false)
-		eventually(t, "a message across a cut of 10 s", received("across a short cut", nodes[1:]...))
+		eventually(t, "a message across a 10 s partition", received("across a short cut", nodes[1:]...))
 
 		sim.cut.Store(true)
-		pass(10 * time.Minute)
+		advance(10 * time.Minute)
 		sim.cut.Store(false)
-		pass(time.Minute) // the longest pause between dials, and the dial
-		eventually(t, "full mesh after a long cut", meshed(nodes...))
+		advance(time.Minute) // the maximum backoff, plus the dial itself
+		eventually(t, "full mesh after a long partition", meshed(nodes...))
 		exchange(t, nodes, "healed")
 	})
 }
 
-// Two nodes of a small network reach each other only through a third one, which relays within 3 s.
-func TestSimulatedSmallNetworkRelays(t *testing.T) { //nolint:paralleltest // see simulate
+// Two nodes can reach each other only through a third, which must be relaying within 3 s of startup.
+func TestSmallNetworkRelaysSoonAfterStart(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		middle := start(t, sim.host(1), gossip.Config{Nodes: 3, Static: true})
 		end := gossip.Config{Nodes: 3, Static: true, Bootstrap: middle.via().Bootstrap}
 		left := start(t, sim.host(2), end)
 		right := start(t, sim.host(3), end)
-		pass(3*time.Second + 2*latency)
+		advance(3*time.Second + 2*latency)
 		left.publish(t, "relayed")
-		pass(4 * latency)
+		advance(4 * latency)
 		if right.inbox.count("relayed") != 1 || len(right.Peers()) != 1 {
-			t.Errorf("%d copies from %d peers", right.inbox.count("relayed"), len(right.Peers()))
+			t.Errorf("got %d copies and %d peers, want 1 of each", right.inbox.count("relayed"), len(right.Peers()))
 		}
 	})
 }
 
-// exchange publishes from every node and waits until all have it.
+// exchange publishes a message from every node, and waits until all the others have received it.
 func exchange(t *testing.T, nodes []*testNode, what string) {
 	t.Helper()
 	for i, from := range nodes {
@@ -126,8 +126,8 @@ func exchange(t *testing.T, nodes []*testNode, what string) {
 	}
 }
 
-// row starts three nodes; the two at the ends let in only the one in the middle.
-func (sim *simNetwork) row(topic gossip.TopicConfig) (middle *testNode, ends []*testNode) {
+// line starts three nodes. The two at the ends allow connections only to the one in the middle.
+func (sim *simNetwork) line(topic gossip.TopicConfig) (middle *testNode, ends []*testNode) {
 	sim.t.Helper()
 	host := sim.host(2)
 	host.Key = newKey(sim.t)
@@ -139,69 +139,69 @@ func (sim *simNetwork) row(topic gossip.TopicConfig) (middle *testNode, ends []*
 		cfg.Topics = []gossip.TopicConfig{topic}
 		ends = append(ends, start(sim.t, h, cfg))
 	}
-	eventually(sim.t, "a row", func() bool {
+	eventually(sim.t, "three nodes in a line", func() bool {
 		a, b := ends[0].Topic(reports).Peers(), ends[1].Topic(reports).Peers()
 		return middle.Topic(reports).Peers() == 2 && a == 1 && b == 1
 	})
-	pass(3 * time.Second) // the mesh forms at gossipsub's heartbeat, once a second
+	advance(3 * time.Second) // the mesh forms at gossipsub's heartbeat, once a second
 	return middle, ends
 }
 
-func TestSimulatedBootstrapIsDialledForEver(t *testing.T) { //nolint:paralleltest // see simulate
+func TestBootstrapIsRedialedIndefinitely(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		bootHost := sim.host(2)
 		bootHost.Key = newKey(t)
 		info := peer.AddrInfo{ID: idOf(t, bootHost.Key), Addrs: bootHost.Listen}
 		early := start(t, sim.host(1), gossip.Config{Bootstrap: []peer.AddrInfo{info}})
-		pass(time.Hour)
+		advance(time.Hour)
 		warned := strings.Count(early.log.String(), "bootstrap node unreachable, retrying")
-		if warned < 5 || warned > 9 { // about 100 tries: the 1st, 2nd, 4th .. 64th
-			t.Errorf("%d warnings in an hour:\n%s", warned, early.log)
+		if warned < 5 || warned > 9 { // of about 100 attempts, the 1st, 2nd, 4th, ... 64th are logged
+			t.Errorf("warnings in an hour = %d, want 5 to 9:\n%s", warned, early.log)
 		}
 		boot := startBootstrap(t, bootHost, gossip.Config{})
-		pass(time.Minute)
+		advance(time.Minute)
 		if len(early.Peers()) != 1 || len(boot.Peers()) != 1 {
-			t.Errorf("not connected after an hour: %v %v", early.Peers(), boot.Peers())
+			t.Errorf("peers = %v and %v, want the nodes connected to each other", early.Peers(), boot.Peers())
 		}
 		if !strings.Contains(early.log.String(), "connected to bootstrap node") {
-			t.Error("not logged that the bootstrap was reached")
+			t.Errorf("want the connection to the bootstrap node in the log:\n%s", early.log)
 		}
 	})
 }
 
-// The network is cut just after two nodes have connected, so neither learns which protocols the other speaks. libp2p
-// does not ask again on the same connection.
-func TestSimulatedCutWhileConnecting(t *testing.T) { //nolint:paralleltest // see simulate
+// The network is partitioned just after two nodes connect, so neither learns the other's protocols. libp2p does
+// not retry that exchange on the same connection.
+func TestNodesRecoverFromPartitionDuringIdentify(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		a := start(t, sim.host(1), gossip.Config{})
 		b := start(t, sim.host(2), a.via())
 		for b.host.Network().Connectedness(a.host.ID()) != network.Connected {
-			pass(time.Millisecond)
+			advance(time.Millisecond)
 		}
 		sim.cut.Store(true)
-		pass(10 * time.Second)
+		advance(10 * time.Second)
 		sim.cut.Store(false)
 		if len(a.Peers())+len(b.Peers()) > 0 {
-			t.Fatal("nothing is tested")
+			t.Fatalf("setup: peers = %v and %v, want none while the protocols are unknown", a.Peers(), b.Peers())
 		}
-		pass(time.Minute)
+		advance(time.Minute)
 		if !meshed(a, b)() {
-			t.Errorf("the nodes never see each other:\n%s", b.log)
+			t.Errorf("the nodes are not meshed a minute after the partition:\n%s", b.log)
 		}
 	})
 }
 
-// When a node's gossip stream to a peer breaks and the connection lasts, the node forgets the peer's topics, and the
-// peer has no reason to announce them again. Still they get each other's messages later.
-func TestSimulatedBrokenStream(t *testing.T) { //nolint:paralleltest // see simulate
+// If a node's gossip stream to a peer breaks while the connection stays up, the node forgets the peer's topics,
+// and the peer has no reason to announce them again. Messages must still flow afterwards.
+func TestGossipRecoversFromBrokenStream(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		a := start(t, sim.host(1), gossip.Config{})
 		b := start(t, sim.host(2), a.via())
 		eventually(t, "mesh", meshed(a, b))
-		pass(time.Minute)
+		advance(time.Minute)
 		broken := 0
 		for _, c := range b.host.Network().ConnsToPeer(a.host.ID()) {
 			for _, s := range c.GetStreams() {
@@ -211,11 +211,11 @@ func TestSimulatedBrokenStream(t *testing.T) { //nolint:paralleltest // see simu
 				}
 			}
 		}
-		pass(time.Second)
+		advance(time.Second)
 		if broken == 0 || b.Topic(reports).Peers() != 0 {
-			t.Fatalf("%d streams broken, %d peers left: nothing is tested", broken, b.Topic(reports).Peers())
+			t.Fatalf("setup: %d streams reset and %d peers left, want at least 1 and 0", broken, b.Topic(reports).Peers())
 		}
-		pass(10 * time.Second) // less than a new peer is given to subscribe
+		advance(10 * time.Second) // less than the time that a new peer has to subscribe
 		exchange(t, []*testNode{a, b}, "mended")
 	})
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
-// 200 connections send a byte of a handshake each second. libp2p ends a handshake after 15 s, so this test takes as
-// long.
-func TestSlowHandshakes(t *testing.T) {
+// 200 connections each send one handshake byte per second, while an honest peer connects. libp2p times out a
+// handshake after 15 s, so the test takes that long.
+func TestSlowHandshakesTimeOutAndBlockNobody(t *testing.T) {
 	t.Parallel()
 	const conns, handshake = 200, 15 * time.Second
 	target := start(t, gossip.HostConfig{}, gossip.Config{})
@@ -39,7 +39,7 @@ func TestSlowHandshakes(t *testing.T) {
 			defer conn.Close()
 			io.Copy(io.Discard, conn) //nolint:errcheck // until the target closes it
 			if took := time.Since(began); took > handshake+timeout/2 {
-				t.Errorf("a connection was open for %v", took)
+				t.Errorf("a connection stayed open for %v, want at most %v", took, handshake+timeout/2)
 			}
 		})
 		ended.Go(func() {
@@ -53,9 +53,9 @@ func TestSlowHandshakes(t *testing.T) {
 			}
 		})
 	}
-	friend := start(t, gossip.HostConfig{}, target.via())
-	eventually(t, "an honest peer beside 200 slow ones", meshed(target, friend))
+	honest := start(t, gossip.HostConfig{}, target.via())
+	eventually(t, "an honest peer beside 200 slow ones", meshed(target, honest))
 	ended.Wait()
-	friend.publish(t, "still connected")
+	honest.publish(t, "still connected")
 	eventually(t, "delivery", received("still connected", target))
 }

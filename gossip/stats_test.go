@@ -18,8 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
-// Each message ends in one cause.
-func TestSimulatedCounts(t *testing.T) { //nolint:paralleltest // see simulate
+func TestEachMessageIsCountedUnderOneOutcome(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		n := start(t, sim.host(1), gossip.Config{Topics: []gossip.TopicConfig{{Name: reports, MaxBytes: 64}}})
@@ -31,7 +30,7 @@ func TestSimulatedCounts(t *testing.T) { //nolint:paralleltest // see simulate
 			authored, foreign, messages(strings.Repeat("x", 65))); err != nil {
 			t.Fatal(err)
 		}
-		pass(time.Second)
+		advance(time.Second)
 		want := gossip.Counts{
 			Received: 12, Accepted: 3, Duplicate: 2, Ignored: 2, Rejected: 1, Authored: 1, Foreign: 2, Oversize: 1,
 		}
@@ -41,9 +40,8 @@ func TestSimulatedCounts(t *testing.T) { //nolint:paralleltest // see simulate
 	})
 }
 
-// A mesh has the connected peers of a topic, and loses those that disconnect. A peer that takes no gossip stream does
-// not get in: gossipsub would keep it for ever.
-func TestSimulatedMeshes(t *testing.T) { //nolint:paralleltest // see simulate
+// A peer that accepts no gossip stream must not join the mesh, because gossipsub would never remove it.
+func TestMeshesCountOnlyConnectedGossipPeers(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		a := start(t, sim.host(1), gossip.Config{})
@@ -52,21 +50,22 @@ func TestSimulatedMeshes(t *testing.T) { //nolint:paralleltest // see simulate
 			t.Fatal(err)
 		}
 		b, c := start(t, sim.host(2), a.via()), start(t, sim.host(3), a.via())
-		pass(5 * time.Second)
+		advance(5 * time.Second)
 		if got := a.Meshes(); len(got) != 1 || got[reports] != 2 {
 			t.Errorf("meshes %v, want 2 peers", got)
 		}
 		b.stop()
 		c.stop()
-		pass(time.Second)
+		advance(time.Second)
 		if got := a.Meshes(); len(got) != 1 || got[reports] != 0 {
 			t.Errorf("meshes %v, want no peer", got)
 		}
 	})
 }
 
-// A host registers its metrics in the given registry, or nowhere; two hosts of a process may have a registry each.
-func TestHostMetrics(t *testing.T) { //nolint:paralleltest // libp2p counts all hosts of the process together
+// A host registers its metrics in the given registry or not at all. Two hosts in one process can each have their
+// own registry.
+func TestHostMetricsUseOnlyGivenRegistry(t *testing.T) { //nolint:paralleltest // libp2p counts all hosts of the process together
 	first, second := prometheus.NewRegistry(), prometheus.NewRegistry()
 	connect := func(a, b gossip.HostConfig) {
 		t.Helper()
@@ -83,7 +82,7 @@ func TestHostMetrics(t *testing.T) { //nolint:paralleltest // libp2p counts all 
 		}
 		i := slices.IndexFunc(families, func(f *dto.MetricFamily) bool { return f.GetName() == "libp2p_swarm_connections_opened_total" })
 		if i < 0 {
-			t.Fatal("no connection is counted")
+			t.Fatal("libp2p_swarm_connections_opened_total is missing from the registry")
 		}
 		return families[i].String()
 	}
@@ -92,12 +91,12 @@ func TestHostMetrics(t *testing.T) { //nolint:paralleltest // libp2p counts all 
 	opened(second)
 	connect(gossip.HostConfig{}, gossip.HostConfig{})
 	if after := opened(first); after != before {
-		t.Errorf("hosts without metrics were counted: %s, before %s", after, before)
+		t.Errorf("connections = %s, want %s: hosts without a registry must not be counted", after, before)
 	}
 }
 
-// TestRouteLogs changes the state of the process, so it runs alone and turns both libraries' logs off in the end.
-func TestRouteLogs(t *testing.T) { //nolint:paralleltest // process-wide state
+// This test changes process-wide state, so it runs alone and silences both libraries' logs at the end.
+func TestRouteLogsForwardsOnlyLibraryErrors(t *testing.T) { //nolint:paralleltest // process-wide state
 	var out logBuffer
 	gossip.RouteLogs(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	defer gossip.RouteLogs(slog.DiscardHandler)
@@ -116,6 +115,6 @@ func TestRouteLogs(t *testing.T) { //nolint:paralleltest // process-wide state
 		}
 	}
 	if strings.Count(got, "\n") != 2 {
-		t.Errorf("more than the errors:\n%s", got)
+		t.Errorf("want only the 2 error lines, got:\n%s", got)
 	}
 }

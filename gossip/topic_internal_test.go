@@ -10,8 +10,8 @@ import (
 	pb "github.com/libp2p/go-libp2p-pubsub/pb"
 )
 
-// Messages are dropped unread while their peer is still connected: beyond its budget, and after its ban.
-func TestAdmitRPC(t *testing.T) {
+// Messages from a peer that is over its budget or banned are dropped unread, even while it is still connected.
+func TestAdmitRPCDropsLimitedAndBannedPeers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		one := func() Limit { return Limit{Messages: 1, Bytes: 100, Every: time.Second} }
@@ -20,15 +20,15 @@ func TestAdmitRPC(t *testing.T) {
 		rpc := &pubsub.RPC{RPC: pb.RPC{Publish: []*pb.Message{{}}}}
 		for range burstPeriods {
 			if err := n.admitRPC("eager", rpc); err != nil {
-				t.Fatalf("within the budget: %v", err)
+				t.Fatalf("within the budget: error = %v, want none", err)
 			}
 		}
 		if err := n.admitRPC("eager", rpc); !errors.Is(err, errLimited) {
-			t.Errorf("beyond the budget: %v", err)
+			t.Errorf("over the budget: error = %v, want errLimited", err)
 		}
 		n.host.bans.add("banned", time.Now())
 		if err := n.admitRPC("banned", rpc); !errors.Is(err, errBanned) {
-			t.Errorf("after a ban: %v", err)
+			t.Errorf("after a ban: error = %v, want errBanned", err)
 		}
 		if c := n.Counts(); c.Limited != 1 || c.Refused != 1 {
 			t.Errorf("%d limited and %d refused, want one each", c.Limited, c.Refused)

@@ -7,7 +7,7 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
-func TestPublishErrors(t *testing.T) {
+func TestPublishFailsIfTooLargeOrWithoutPeers(t *testing.T) {
 	t.Parallel()
 	a := start(t, gossip.HostConfig{}, gossip.Config{})
 	if err := a.Topic(reports).Publish(t.Context(), make([]byte, 1025)); !errors.Is(err, gossip.ErrTooLarge) {
@@ -18,12 +18,11 @@ func TestPublishErrors(t *testing.T) {
 	}
 	b := start(t, gossip.HostConfig{}, a.via())
 	eventually(t, "mesh", meshed(a, b))
-	a.publish(t, "x") // the same bytes, for they don't count as seen
+	a.publish(t, "x") // the failed publish must not have marked these bytes as seen
 	eventually(t, "delivery", received("x", b))
 }
 
-// The same bytes on another topic are another message.
-func TestSameBytesOnTwoTopics(t *testing.T) {
+func TestSameBytesAreDeliveredOnEachTopic(t *testing.T) {
 	t.Parallel()
 	const other = "/gossip-price/2/test/observations"
 	var boxes [2]inbox
@@ -67,11 +66,11 @@ func TestCloseWaitsForValidators(t *testing.T) {
 	})
 	select {
 	case err := <-closed:
-		t.Errorf("closed with a validator running: %v", err)
+		t.Errorf("Close returned %v while a validator was running, want it to wait", err)
 	default:
 	}
 	close(free)
 	if err := <-closed; err != nil {
-		t.Error(err)
+		t.Errorf("Close: %v", err)
 	}
 }

@@ -43,7 +43,7 @@ func ours(key crypto.PrivKey) party {
 	return party{must(staticnoise.New(key, yamux.ID)), must(peer.IDFromPrivateKey(key))}
 }
 
-func libp2ps(key crypto.PrivKey) party {
+func upstream(key crypto.PrivKey) party {
 	return party{must(noise.New(noise.ID, key, []upgrader.StreamMuxer{{ID: yamux.ID}})), must(peer.IDFromPrivateKey(key))}
 }
 
@@ -75,10 +75,10 @@ func connect(t *testing.T, dialer, listener party, expected peer.ID) (out, in se
 	return out, in, a, errors.Join(err, inErr)
 }
 
-func TestWorksWithLibp2p(t *testing.T) {
+func TestHandshakeInteroperatesWithLibp2p(t *testing.T) {
 	t.Parallel()
 	reused, data := ours(newKey()), bytes.Repeat([]byte("0123456"), 30_000) // several frames
-	for i, c := range [][2]party{{reused, libp2ps(newKey())}, {libp2ps(newKey()), reused}, {reused, ours(newKey())}} {
+	for i, c := range [][2]party{{reused, upstream(newKey())}, {upstream(newKey()), reused}, {reused, ours(newKey())}} {
 		out, in, _, err := connect(t, c[0], c[1], c[1].id)
 		if err != nil {
 			t.Fatalf("case %d: %v", i, err)
@@ -99,7 +99,7 @@ func TestWorksWithLibp2p(t *testing.T) {
 	}
 }
 
-func TestPeerThatNamesNoMultiplexer(t *testing.T) {
+func TestAcceptsPeerWithoutEarlyMultiplexer(t *testing.T) {
 	t.Parallel()
 	self, key := ours(newKey()), newKey()
 	_, in, _, err := connect(t, party{SecureTransport: must(noise.New(noise.ID, key, nil))}, self, self.id)
@@ -111,14 +111,14 @@ func TestPeerThatNamesNoMultiplexer(t *testing.T) {
 func TestRejectsWrongPeers(t *testing.T) {
 	t.Parallel()
 	self, victim := ours(newKey()), newKey()
-	fake := libp2ps(impostor{newKey(), victim.GetPublic()})
+	fake := upstream(impostor{newKey(), victim.GetPublic()})
 	for name, c := range map[string]struct {
 		dialer, listener party
 		expected         peer.ID
 		want             string
 	}{
-		"another listener":  {self, libp2ps(newKey()), fake.id, "peer id mismatch"},
-		"no expected peer":  {self, libp2ps(newKey()), "", "peer id mismatch"},
+		"another listener":  {self, upstream(newKey()), fake.id, "peer id mismatch"},
+		"no expected peer":  {self, upstream(newKey()), "", "peer id mismatch"},
 		"impostor listener": {self, fake, fake.id, "the peer's signature is invalid"},
 		"impostor dialer":   {fake, self, self.id, "the peer's signature is invalid"},
 	} {
@@ -131,13 +131,13 @@ func TestRejectsWrongPeers(t *testing.T) {
 func TestRejectsForgedFrames(t *testing.T) {
 	t.Parallel()
 	self := ours(newKey())
-	_, in, raw, err := connect(t, libp2ps(newKey()), self, self.id)
+	_, in, raw, err := connect(t, upstream(newKey()), self, self.id)
 	if err != nil {
 		t.Fatal(err)
 	}
 	go func() { _, _ = raw.Write(append([]byte{0, 20}, make([]byte, 20)...)) }()
 	if n, err := in.Read(make([]byte, 4)); n != 0 || err == nil || !strings.Contains(err.Error(), "decrypt") {
-		t.Errorf("read %d bytes, %v", n, err)
+		t.Errorf("Read = %d bytes, %v, want 0 bytes and a decryption error", n, err)
 	}
 }
 
