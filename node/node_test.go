@@ -330,7 +330,7 @@ func TestNoKeyIsGeneratedBesideExistingJournal(t *testing.T) {
 	check(t, os.Mkdir(cfg.DataDir, 0o700))
 	check(t, os.WriteFile(filepath.Join(cfg.DataDir, "acme.db"), nil, 0o600))
 	err := node.Serve(t.Context(), cfg, node.Parts{Log: slog.New(slog.DiscardHandler), Now: time.Now}, "test")
-	if err == nil || !strings.Contains(err.Error(), "set GP_PRIVATEKEY, GP_KEYFILE or GP_REMOTEKEY as before") {
+	if err == nil || !regexp.MustCompile(`GP_PRIVATEKEY.*GP_KEYFILE.*GP_REMOTEKEY`).MatchString(err.Error()) {
 		t.Errorf("Serve = %v, want an error that names the key settings", err)
 	}
 	if left, err := os.ReadDir(cfg.DataDir); err != nil || len(left) != 1 {

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -39,7 +38,7 @@ func TestPeerWithNewerProtocolIsReported(t *testing.T) {
 	t.Parallel()
 	key := forge.Keys(t, 1)[0]
 	other := newerPeer(t, key)
-	text := key.Address().Short() + " uses protocol version 3, but this node uses version 2; upgrade this node"
+	facts := regexp.MustCompile(regexp.QuoteMeta(key.Address().Short()) + `.*version 3.*version 2.*upgrade this node`)
 	for _, bootstrap := range []bool{true, false} {
 		cfg := processConfig(t.TempDir())
 		cfg.Network, cfg.Bootstrap, cfg.BootstrapAddr = "main", bootstrap, []peer.AddrInfo{other}
@@ -53,7 +52,7 @@ func TestPeerWithNewerProtocolIsReported(t *testing.T) {
 		var response struct{ Checks []health.Check }
 		reported := func(name string, field func(*health.Check) string) bool {
 			return slices.ContainsFunc(response.Checks, func(c health.Check) bool {
-				return c.Name == name && c.State != health.OK && strings.Contains(field(&c), text)
+				return c.Name == name && c.State != health.OK && facts.MatchString(field(&c))
 			})
 		}
 		deadline := time.Now().Add(20 * time.Second)
@@ -61,13 +60,13 @@ func TestPeerWithNewerProtocolIsReported(t *testing.T) {
 			!reported("peers", func(c *health.Check) string { return c.Remedy }) {
 			if time.Now().After(deadline) {
 				t.Fatalf("bootstrap = %t: got checks %+v, want versions_agree and peers to report %q",
-					bootstrap, response.Checks, text)
+					bootstrap, response.Checks, facts)
 			}
 			pass(50 * time.Millisecond)
 			check(t, client.Get(ctx, "/v1/checks", nil, &response))
 		}
 		if !bootstrap {
-			log.wait(t, `msg="network problem" .*kind=protocol detail="(`+regexp.QuoteMeta(text)+`)"`)
+			log.wait(t, `msg="network problem" .*kind=protocol detail="(`+facts.String()+`)"`)
 		}
 		cancel()
 		check(t, <-served)

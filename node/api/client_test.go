@@ -85,15 +85,21 @@ func TestClientErrorsSayWhatToDo(t *testing.T) {
 	other := httptest.NewServer(http.NotFoundHandler())
 	defer other.Close()
 	closed := "http://" + closedAddress(t)
-	for base, want := range map[string]string{
-		closed:                   "cannot reach a node at " + closed + ": connection refused; start the node or check the URL",
-		other.URL:                other.URL + " is not a gossip-price node (HTTP 404 Not Found); check the URL",
-		"http://a b":             `invalid node URL "http://a b": expected a URL such as http://127.0.0.1:9000`,
-		"ftp://u:hunter2@x.test": `cannot reach a node at ftp://u:xxxxx@x.test: unsupported protocol scheme "ftp"; start the node or check the URL`,
-		"ftp://x.test":           `cannot reach a node at ftp://x.test: unsupported protocol scheme "ftp"; start the node or check the URL`,
+	for base, want := range map[string][]string{
+		closed:                   {closed, "connection refused", "start the node"},
+		other.URL:                {other.URL, "not a gossip-price node", "404", "check the URL"},
+		"http://a b":             {"invalid", `"http://a b"`, "http://127.0.0.1:9000"},
+		"ftp://u:hunter2@x.test": {"ftp://u:xxxxx@x.test", `scheme "ftp"`, "check the URL"},
+		"ftp://x.test":           {"ftp://x.test", `scheme "ftp"`, "check the URL"},
 	} {
-		if err := api.NewClient(base).Get(t.Context(), "/v1/checks", nil, nil); err == nil || err.Error() != want {
-			t.Errorf("%s: %v, want %s", base, err, want)
+		err := api.NewClient(base).Get(t.Context(), "/v1/checks", nil, nil)
+		for _, fact := range want {
+			if err == nil || !strings.Contains(err.Error(), fact) {
+				t.Fatalf("%s: got %v, want an error with %q", base, err, fact)
+			}
+		}
+		if text := err.Error(); strings.Contains(text, "hunter2") || strings.Contains(text, "/v1/checks") {
+			t.Errorf("%s: got %q, want neither the password nor the raw request error", base, text)
 		}
 	}
 }

@@ -125,12 +125,12 @@ func TestHeadlineFollowsWeakestPair(t *testing.T) {
 	otherPair := healthy(t, 4, 1)
 	otherPair.network.Margin = &members.Margin{Failures: -1, Pair: "ETH-USD", Excluded: 2}
 	for want, f := range map[string]*fake{
-		"Healthy.": healthy(t, 4, 1),
-		"Degraded, but prices are still being signed.": withOutlier(t, 4),
-		"No quorum for ETH-USD.":                       otherPair,
+		"^Healthy":            healthy(t, 4, 1),
+		"^Degraded":           withOutlier(t, 4),
+		"^No quorum.*ETH-USD": otherPair,
 	} {
-		if got := words(between(page(t, f, "/"), `role="status">`, "</b>")); got != want {
-			t.Errorf("got the headline %q, want %q", got, want)
+		if got := words(between(page(t, f, "/"), `role="status">`, "</b>")); !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("got the headline %q, want a match for %q", got, want)
 		}
 	}
 }
@@ -232,7 +232,7 @@ func TestPricePageShowsVerificationResult(t *testing.T) {
 		status int
 		want   string // a regular expression
 	}{
-		"valid": {nil, "", http.StatusOK, `Signatures verified.* found 3 valid signatures from members, and the quorum is 3.*` +
+		"valid": {nil, "", http.StatusOK, `Signatures verified.* 3 valid signatures.*quorum is 3.*` +
 			`(op\d.* 3,00\d\.\d+ \S*\d% yes.*){3}verify --signers roster.txt --network main --quorum 3 price.json`},
 		"tampered": {
 			func(n *signedNode) { n.row.Price = parse(t, "9999") }, "", http.StatusOK,
@@ -240,7 +240,7 @@ func TestPricePageShowsVerificationResult(t *testing.T) {
 		},
 		"outsiders": {
 			func(n *signedNode) { n.policy.Roster = healthy(t, 4, 1).policy.Roster }, "", http.StatusOK,
-			`Not signed by a quorum of this node's roster. It has 0 signatures from members.* not a member `,
+			`Not signed by a quorum.* 0 signatures.* not a member `,
 		},
 		"old":           {func(n *signedNode) { n.rounds = nil }, "", http.StatusOK, `(– – yes.*){3}doesn't have the individual`},
 		"other network": {func(n *signedNode) { n.policy.Network = "other" }, "", http.StatusNotFound, "Price not found"},

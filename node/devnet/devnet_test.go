@@ -50,13 +50,13 @@ func (o *output) String() string {
 	return o.buf.String()
 }
 
-// wait blocks until the output contains text.
+// wait blocks until the output contains text, as defined by hasFacts.
 func (o *output) wait(t *testing.T, text string) {
 	t.Helper()
 	deadline := time.After(30 * time.Second)
 	ticker := time.NewTicker(5 * time.Millisecond)
 	defer ticker.Stop()
-	for !strings.Contains(o.String(), text) {
+	for !hasFacts(o.String(), text) {
 		select {
 		case <-deadline:
 			t.Fatalf("want %q in the output within 30 s, got:\n%s", text, o)
@@ -133,11 +133,11 @@ func TestDevnetSignsStoresAndPrintsSummary(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Errorf("Run = %v, want nil", err)
 	}
-	want := regexp.MustCompile(`^Status page: http://127\.0\.0\.1:\d+/ \(press Ctrl-C to stop\)
-Demo mode: replaying recorded prices from .*\.
+	want := regexp.MustCompile(`^Status page: http://127\.0\.0\.1:\d+/ .*Ctrl-C.*
+Demo mode.*recorded.*
 (\d\d:\d\d:\d\dZ  (BTC-USD 2500\.25 \(not live\)  (3 of 3 nodes agree, safety margin 0|nodes are starting)|no price .*)
 )+
-Signed \d+ prices?: \d+ stored, \d+ pending until the next run\.
+Signed \d+ prices?: \d+ stored, \d+ pending.*
 See them:     gp prices --network devnet --database sqlite:.*
 Verify them:  gp prices --network devnet .* --all --json \| gp verify --signers .*/roster\.txt
 $`)
@@ -208,19 +208,19 @@ func TestRunRejectsInvalidOptionsWithoutSummary(t *testing.T) {
 		change func(o *devnet.Options)
 		err    string
 	}{
-		"too few nodes":        {func(o *devnet.Options) { o.Nodes = 2 }, "--nodes must be between 3 and 32, got 2"},
-		"too many nodes":       {func(o *devnet.Options) { o.Nodes = 33 }, "--nodes must be between 3 and 32, got 33"},
-		"half a second":        {func(o *devnet.Options) { o.Flush = 1500 * time.Millisecond }, "--flush must be whole seconds between 1s and 1h, got 1.5s"},
-		"no interval":          {func(o *devnet.Options) { o.Interval = 0 }, "--interval must be whole seconds between 1s and 1h, got 0s"},
-		"too long":             {func(o *devnet.Options) { o.Settle = 2 * time.Hour }, "--settle must be whole seconds between 1s and 1h, got 2h0m0s"},
-		"negative duration":    {func(o *devnet.Options) { o.Duration = -1 }, "--duration must not be negative, got -1ns"},
+		"too few nodes":        {func(o *devnet.Options) { o.Nodes = 2 }, "--nodes...3...32...got 2"},
+		"too many nodes":       {func(o *devnet.Options) { o.Nodes = 33 }, "--nodes...3...32...got 33"},
+		"half a second":        {func(o *devnet.Options) { o.Flush = 1500 * time.Millisecond }, "--flush...whole seconds...1s...1h...1.5s"},
+		"no interval":          {func(o *devnet.Options) { o.Interval = 0 }, "--interval...whole seconds...1s...1h...0s"},
+		"too long":             {func(o *devnet.Options) { o.Settle = 2 * time.Hour }, "--settle...whole seconds...1s...1h...2h0m0s"},
+		"negative duration":    {func(o *devnet.Options) { o.Duration = -1 }, "--duration...negative...-1ns"},
 		"no pair":              {func(o *devnet.Options) { o.Pairs = "ETH-USD,," }, "--pairs"},
-		"too many pairs":       {func(o *devnet.Options) { o.Pairs = "1001" }, "between 1 and 1000 pairs, got \"1001\""},
-		"live made-up pairs":   {func(o *devnet.Options) { o.Pairs, o.Prices = "2", "live" }, "synthetic pairs have no live prices"},
+		"too many pairs":       {func(o *devnet.Options) { o.Pairs = "1001" }, "1000...\"1001\""},
+		"live made-up pairs":   {func(o *devnet.Options) { o.Pairs, o.Prices = "2", "live" }, "synthetic...live"},
 		"no recording":         {func(o *devnet.Options) { o.Prices = "nowhere.csv" }, "--prices must be auto, live or"},
-		"address":              {func(o *devnet.Options) { o.API = "nowhere" }, "choose another address with --api"},
+		"address":              {func(o *devnet.Options) { o.API = "nowhere" }, "address...--api"},
 		"database":             {func(o *devnet.Options) { o.Database = "mysql://x" }, "open database"},
-		"negative delay":       {func(o *devnet.Options) { o.Scenario.FaultsAfter = -1 }, "--faults-after must not be negative"},
+		"negative delay":       {func(o *devnet.Options) { o.Scenario.FaultsAfter = -1 }, "--faults-after...negative"},
 		"unknown culprit":      {func(o *devnet.Options) { o.Scenario.Faults = faults{"node4": {Lie: 1}} }, "choose from: node1, node2, node3, coinbase,"},
 		"unused exchange":      {func(o *devnet.Options) { o.Scenario.Faults = faults{"binance": {Lie: 1}} }, `no node or exchange named "binance"`},
 		"first node offline":   {func(o *devnet.Options) { o.Scenario.Faults = faults{"node1": {Silent: true}} }, "node1 serves the status page"},
@@ -233,7 +233,7 @@ func TestRunRejectsInvalidOptionsWithoutSummary(t *testing.T) {
 			o, out := options(t)
 			test.change(&o)
 			err := devnet.Run(t.Context(), o)
-			if (err == nil) != (test.err == "") || (err != nil && !strings.Contains(err.Error(), test.err)) {
+			if (err == nil) != (test.err == "") || (err != nil && !hasFacts(err.Error(), test.err)) {
 				t.Errorf("Run = %v, want %q", err, test.err)
 			}
 			if strings.Contains(out.String(), "See them") {
@@ -260,7 +260,7 @@ func TestPairsKeepTheirOrderAndAreMarkedSynthetic(t *testing.T) {
 	o.Pairs = "SOL-USD,ETH-USD,BTC-USD"
 	ctx := t.Context()
 	start(t, o)
-	out.wait(t, "Only ETH-USD is recorded. Prices for other pairs are synthetic.\n")
+	out.wait(t, "Only ETH-USD...synthetic")
 	out.waitStored(t, "ETH-USD")
 	node := out.client()
 	var response api.Pairs
@@ -391,7 +391,7 @@ func TestSettingsApplyOrAreReportedAsIgnored(t *testing.T) {
 	o, out := options(t)
 	o.Scenario.Settings = map[string]string{"GP_SOURCES": "kraken,gemini", "GP_NETWORK": "acme", "GP_PRIVATEKEY": "secret"}
 	start(t, o)
-	out.wait(t, "A devnet ignores GP_NETWORK, GP_PRIVATEKEY. See 'gp devnet --help'")
+	out.wait(t, "ignores GP_NETWORK, GP_PRIVATEKEY...gp devnet --help")
 	out.wait(t, "3 of 3 nodes agree")
 	var response json.RawMessage
 	err := out.client().Get(t.Context(), "/v1/rounds", nil, &response)
@@ -407,4 +407,16 @@ func TestTwoDisagreeingSourcesAreBothNamed(t *testing.T) {
 	o.Scenario.Settings, o.Scenario.Faults = map[string]string{"GP_SOURCES": "coinbase,kraken"}, faults{"kraken": {Lie: -30_000}}
 	start(t, o)
 	out.wait(t, "coinbase disagrees, kraken disagrees\n")
+}
+
+// hasFacts reports whether text contains the parts of facts in order. "..." separates the parts, and stands for
+// wording that is free to change.
+func hasFacts(text, facts string) bool {
+	for fact := range strings.SplitSeq(facts, "...") {
+		var found bool
+		if _, text, found = strings.Cut(text, fact); !found {
+			return false
+		}
+	}
+	return true
 }

@@ -65,6 +65,18 @@ func offset(d time.Duration) func(*health.Snapshot) {
 	}
 }
 
+// hasFacts reports whether text contains the parts of facts in order. "..." separates the parts, and stands for
+// wording that is free to change.
+func hasFacts(text, facts string) bool {
+	for fact := range strings.SplitSeq(facts, "...") {
+		var found bool
+		if _, text, found = strings.Cut(text, fact); !found {
+			return false
+		}
+	}
+	return true
+}
+
 // fault describes a problem with a node, and the one check that must report it.
 type fault struct {
 	check  string
@@ -76,29 +88,29 @@ type fault struct {
 func faults() []fault {
 	const warning, failing = health.Warning, health.Failing
 	return []fault{
-		{"peers", failing, "no peers are connected", func(s *health.Snapshot) { s.Peers = 0 }},
-		{"quorum_possible", failing, "too few members online: 2 of the required 3 (offline: " + member(1).Short() + ", " + member(2).Short() + ")", func(s *health.Snapshot) {
+		{"peers", failing, "no peers", func(s *health.Snapshot) { s.Peers = 0 }},
+		{"quorum_possible", failing, "2 of...3...offline..." + member(1).Short() + "..." + member(2).Short(), func(s *health.Snapshot) {
 			s.Network.Members[1].Alive, s.Network.Members[2].Alive = false, false
 		}},
-		{"own_prices", warning, "left out of 9 of the last 16 rounds", func(s *health.Snapshot) {
+		{"own_prices", warning, "9 of...16", func(s *health.Snapshot) {
 			s.Own.Rounds, s.Own.Missing = 16, 9
 		}},
-		{"own_prices", warning, "more than " + global.Percent(int64(10_000), -1) + " from the median for ETH-USD", func(s *health.Snapshot) {
+		{"own_prices", warning, global.Percent(int64(10_000), -1) + "...ETH-USD", func(s *health.Snapshot) {
 			s.Own.Rounds, s.Own.Far = 16, []price.Pair{"ETH-USD"}
 		}},
 		{"signer", failing, "awskms://node: access denied", func(s *health.Snapshot) {
 			s.Signer = health.Signer{Location: "awskms://node", Err: errors.New("access denied")}
 		}},
-		{"signer", warning, "2 of the last 16 signatures by awskms://node failed", func(s *health.Snapshot) {
+		{"signer", warning, "2 of...16...awskms://node", func(s *health.Snapshot) {
 			s.Signer = health.Signer{Location: "awskms://node", Failures: 2}
 		}},
-		{"signer", warning, "takes 400ms per signature, and other nodes wait only 500ms", func(s *health.Snapshot) {
+		{"signer", warning, "400ms...500ms", func(s *health.Snapshot) {
 			s.Signer = health.Signer{Location: "awskms://node", Latency: 400 * time.Millisecond}
 		}},
-		{"speed", warning, "too slow for 1m0s rounds: processing took 55s", func(s *health.Snapshot) {
+		{"speed", warning, "1m0s...55s", func(s *health.Snapshot) {
 			s.Speed = health.Speed{Load: consensus.Load{Busy: true, Skipped: 4}, Worked: 55 * time.Second}
 		}},
-		{"clock", failing, "5.1s ahead of the median of 3 other members (limit 5s)", offset(5100 * time.Millisecond)},
+		{"clock", failing, "5.1s ahead... 3 ...5s", offset(5100 * time.Millisecond)},
 		{"clock", failing, "1h0m0s behind", offset(-time.Hour)},
 		{"clock", warning, "3s ahead", offset(3 * time.Second)},
 		{"clock", warning, "6s ahead", func(s *health.Snapshot) { // the node still takes part
@@ -114,11 +126,11 @@ func faults() []fault {
 		{"price", failing, "no prices fetched yet: no such host", func(s *health.Snapshot) {
 			s.Source = health.Source{Err: errors.New("no such host")}
 		}},
-		{"price", warning, "no price for ETH-USD: not listed by the source (1 other price fetched)", func(s *health.Snapshot) {
+		{"price", warning, "ETH-USD...not listed...1 other price", func(s *health.Snapshot) {
 			s.Source = health.Source{Fetched: now(), Prices: 1, Missing: s.Policy.Pairs[1:]}
 		}},
 		{
-			"sources", warning, "kraken has been failing for 3 rounds: no price: status 403; gemini has been an outlier for 4 rounds: ETH-USD is 3.05 % from the others",
+			"sources", warning, "kraken...failing...3 rounds...status 403...gemini...outlier...4 rounds...ETH-USD is 3.05 %",
 			func(s *health.Snapshot) {
 				s.Sources = []history.SourceState{
 					{Source: "coinbase", Rounds: 2},
@@ -127,34 +139,34 @@ func faults() []fault {
 				}
 			},
 		},
-		{"sources", warning, "kraken is frozen: ETH-USD has not moved from 3000", func(s *health.Snapshot) {
+		{"sources", warning, "kraken...frozen...ETH-USD has not moved from 3000", func(s *health.Snapshot) {
 			s.Sources[1].Frozen = "ETH-USD has not moved from 3000"
 		}},
-		{"sources", warning, "kraken is the only source with a price for OLD-USD", func(s *health.Snapshot) {
+		{"sources", warning, "kraken...only...OLD-USD", func(s *health.Snapshot) {
 			s.Sources[1].Unconfirmed = "OLD-USD"
 		}},
 		{"live_prices", warning, "recorded", func(s *health.Snapshot) { s.Source.Recorded = true }},
-		{"journal", failing, "can't write to the journal: disk full", func(s *health.Snapshot) { s.Journal = errors.New("disk full") }},
+		{"journal", failing, "journal...disk full", func(s *health.Snapshot) { s.Journal = errors.New("disk full") }},
 		{"outbox", failing, "no such table", func(s *health.Snapshot) { s.Outbox = errors.New("no such table") }},
 		{"store", failing, "database error: permission denied", func(s *health.Snapshot) {
 			s.Store = errors.New("permission denied")
 		}},
-		{"store", failing, "the database is unreachable: connect: dial", func(s *health.Snapshot) {
+		{"store", failing, "unreachable...connect: dial", func(s *health.Snapshot) {
 			s.Store = fmt.Errorf("connect: %w", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
 		}},
 		{"store", warning, "rejected 2 prices: no partition", func(s *health.Snapshot) {
 			s.Backlog = health.Backlog{Waiting: 2, Refused: 2, Reason: "no partition"}
 		}},
-		{"rows", warning, "the database contains invalid rows: 0x12, 0x34", func(s *health.Snapshot) {
+		{"rows", warning, "invalid...0x12...0x34", func(s *health.Snapshot) {
 			s.FalseRows = []string{"0x12", "0x34"}
 		}},
-		{"rows", warning, "the database contains unreadable rows: 0x56", func(s *health.Snapshot) {
+		{"rows", warning, "unreadable...0x56", func(s *health.Snapshot) {
 			s.Unreadable = []string{"0x56"}
 		}},
-		{"disk", warning, "511 MiB free in GP_DATADIR, 512 MiB recommended", func(s *health.Snapshot) {
+		{"disk", warning, "511 MiB...GP_DATADIR...512 MiB", func(s *health.Snapshot) {
 			s.Machine.Free = 511 << 20
 		}},
-		{"disk", warning, "can't measure free disk space: input/output error", func(s *health.Snapshot) {
+		{"disk", warning, "disk space...input/output error", func(s *health.Snapshot) {
 			s.Machine.FreeErr = errors.New("input/output error")
 		}},
 		{"key_file", warning, "lets others in", func(s *health.Snapshot) {
@@ -174,7 +186,7 @@ func faults() []fault {
 		{"membership", warning, "is not in GP_SIGNERS", func(s *health.Snapshot) {
 			s.Self, s.Peers, s.Policy.Quorum, s.Policy.Roster = member(9), 0, 1, s.Policy.Roster[:1]
 		}},
-		{"quorum_size", warning, "too small: 2 of 4 members, 3 recommended", func(s *health.Snapshot) {
+		{"quorum_size", warning, "2 of 4...3", func(s *health.Snapshot) {
 			s.Policy.Quorum = 2
 		}},
 		{"report_size", warning, "1400 pairs take up to", func(s *health.Snapshot) {
@@ -190,7 +202,7 @@ func faults() []fault {
 			s.Peers = 30
 		}},
 		{"roster", warning, "roster of a member", problem(members.OtherRoster, 0, 1)},
-		{"roster", warning, "can't apply the roster file: line 3", func(s *health.Snapshot) {
+		{"roster", warning, "roster file...line 3", func(s *health.Snapshot) {
 			s.RosterErr = errors.New("line 3")
 		}},
 		{"safety_margin", warning, "outlier of a member; the safety margin is 0", func(s *health.Snapshot) {
@@ -229,7 +241,7 @@ func TestEachFaultTriggersExactlyOneCheck(t *testing.T) {
 				}
 				continue
 			}
-			if c.State != test.state || !strings.Contains(c.Detail, test.detail) || c.Meaning == "" || c.Remedy == "" {
+			if c.State != test.state || !hasFacts(c.Detail, test.detail) || c.Meaning == "" || c.Remedy == "" {
 				t.Errorf("got %+v, want %s with advice and a detail containing %q", c, test.state, test.detail)
 			}
 		}
@@ -417,13 +429,13 @@ func TestQuorumCheckFailsAfterThreeMissedRounds(t *testing.T) {
 					t.Errorf("%s, after %d minutes: got %+v, want %s", name, minute+1, c, want)
 				}
 			}
-			want := "no price signed for 3 rounds: for example, the cause for BTC-USD"
-			if c := n.watch(0, "quorum_reached"); c.State != health.Failing || c.Detail != want {
+			want := "3 rounds...the cause for BTC-USD"
+			if c := n.watch(0, "quorum_reached"); c.State != health.Failing || !hasFacts(c.Detail, want) {
 				t.Errorf("%s: got %+v, want failing with %q", name, c, want)
 			}
 			n.LastRounds["BTC-USD"] = n.Policy.RoundAt(time.Now())
-			want = "no quorum for 1 of 2 pairs (ETH-USD): the cause for ETH-USD"
-			if c := n.watch(10*time.Second, "quorum_reached"); c.State != health.Warning || c.Detail != want {
+			want = "1 of 2...ETH-USD...the cause for ETH-USD"
+			if c := n.watch(10*time.Second, "quorum_reached"); c.State != health.Warning || !hasFacts(c.Detail, want) {
 				t.Errorf("%s, one pair signed: got %+v, want a warning with %q", name, c, want)
 			}
 			n.signRound()
@@ -442,7 +454,7 @@ func TestQuorumCheckFailsWithoutFirstOrHeartbeatPrice(t *testing.T) {
 		n := newNode()
 		clear(n.LastRounds)
 		n.Policy.DeviationThreshold, n.Policy.Heartbeat = 5_000, time.Hour
-		if c := n.watch(0, "quorum_reached"); c.State != health.Failing || c.Detail != "no signed price yet" {
+		if c := n.watch(0, "quorum_reached"); c.State != health.Failing || !hasFacts(c.Detail, "no ...price...yet") {
 			t.Errorf("before the first price: got %+v, want failing because nothing is signed yet", c)
 		}
 		n.signRound()
@@ -467,13 +479,13 @@ func TestBacklogCheckWarnsThenFails(t *testing.T) {
 			text  string
 		}{
 			{90 * time.Second, health.OK, "100 prices pending"},
-			{10 * time.Second, health.Warning, "100 prices pending: the oldest was due 1m40s ago (up to 1m30s is normal)"},
+			{10 * time.Second, health.Warning, "100 prices...1m40s...1m30s"},
 			{80 * time.Second, health.Warning, "3m0s ago"},
 			{10 * time.Second, health.Failing, "nothing stored for 3m10s"},
 		} {
 			n.watch(step.wait, "backlog")
 			n.restart()
-			if c := n.watch(0, "backlog"); c.State != step.state || !strings.Contains(c.Detail, step.text) {
+			if c := n.watch(0, "backlog"); c.State != step.state || !hasFacts(c.Detail, step.text) {
 				t.Errorf("got %+v, want %s with %q", c, step.state, step.text)
 			}
 		}
@@ -580,8 +592,8 @@ func TestClockCheckDoesNotCallOnlineMembersOffline(t *testing.T) {
 	t.Parallel()
 	s := healthySnapshot()
 	s.Network.Clock = members.Clock{Compared: 1}
-	const want = "too few members are directly connected to compare clocks"
-	if got := health.Judge("clock", s).Detail; got != want {
-		t.Errorf("got %q, want %q", got, want)
+	const want = "connected"
+	if got := health.Judge("clock", s).Detail; !strings.Contains(got, want) || strings.Contains(got, "line") {
+		t.Errorf("got %q, want it to say %q, and neither online nor offline", got, want)
 	}
 }

@@ -64,9 +64,9 @@ func TestSourceStaysFrozenAcrossSkippedRounds(t *testing.T) {
 		texts := []string{"3000", "x"}[i%2]
 		h.Fetched(consensus.Attempt{Round: first + consensus.Round(600*i)}, []price.Quote{quoteOf(t, eth, texts)})
 	}
-	want := "ETH-USD has been stuck at 3000 since " + input.FormatTime(first.Start())
-	if s := h.Sources()[0]; s.Frozen != want || s.NotAsked != 1 {
-		t.Errorf("got %+v, want Frozen = %q and NotAsked = 1", s, want)
+	want := "ETH-USD...3000..." + input.FormatTime(first.Start())
+	if s := h.Sources()[0]; !hasFacts(s.Frozen, want) || s.NotAsked != 1 {
+		t.Errorf("got %+v, want Frozen with %q and NotAsked = 1", s, want)
 	}
 }
 

@@ -33,8 +33,8 @@ func TestQuietRoundHoldsPriceAndTracksOwnOutliers(t *testing.T) {
 		h.Ended(states[len(states)-1:])
 	}
 	got := h.Rounds(nil, history.Query{}, at(last, interval))[0].Prices[0]
-	const want = "within 0.5% of the last signed price (3280.25 at 08:00:00Z)"
-	if got.State != history.Quiet || got.Reason != want || got.Held.String() != "3280.25" {
+	const want = "0.5%...3280.25...08:00:00Z"
+	if got.State != history.Quiet || !hasFacts(got.Reason, want) || got.Held.String() != "3280.25" {
 		t.Errorf("got state %s, held price %s and reason %q; want quiet, 3280.25 and %q",
 			got.State, got.Held, got.Reason, want)
 	}

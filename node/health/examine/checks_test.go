@@ -18,7 +18,7 @@ import (
 
 func wantCheck(t *testing.T, c health.Check, state health.State, detail string) {
 	t.Helper()
-	if c.State != state || !strings.Contains(c.Detail, detail) {
+	if c.State != state || !hasFacts(c.Detail, detail) {
 		t.Errorf("got %+v, want %s with %q", c, state, detail)
 	}
 }
@@ -29,7 +29,7 @@ func TestBootstrapIsProbedWithTemporaryKey(t *testing.T) {
 	cfg := validConfig(t)
 	cfg.PrivateKey = signing.Key{}
 	checks := run(t, cfg)
-	wantCheck(t, checks["bootstrap"], health.OK, "1 of 1 bootstrap nodes responded (admission not tried")
+	wantCheck(t, checks["bootstrap"], health.OK, "1 of 1...responded...not tried")
 	wantCheck(t, checks["membership"], health.OK, "not tried")
 
 	otherKey := cfg
@@ -96,9 +96,9 @@ func TestOwnBootstrapAddressIsSkipped(t *testing.T) {
 	}
 	own := peer.AddrInfo{ID: id, Addrs: []multiaddr.Multiaddr{tcp(closedAddress(t))}}
 	cfg.BootstrapAddr = append(cfg.BootstrapAddr, own)
-	wantCheck(t, run(t, cfg)["bootstrap"], health.OK, "1 of 1 bootstrap nodes accepted this node")
+	wantCheck(t, run(t, cfg)["bootstrap"], health.OK, "1 of 1...accepted")
 	cfg.BootstrapAddr = []peer.AddrInfo{own}
-	wantCheck(t, run(t, cfg)["bootstrap"], health.OK, "this node is the only bootstrap node")
+	wantCheck(t, run(t, cfg)["bootstrap"], health.OK, "only bootstrap node")
 }
 
 func TestNonMemberNeedsNoSource(t *testing.T) {
@@ -132,5 +132,5 @@ func TestBootstrapCheckNamesUnreachableCurrentMember(t *testing.T) {
 		return run(t, cfg)["bootstrap"]
 	}
 	wantCheck(t, check("2126-01-01T00:00Z"), warning, "beta: ")
-	wantCheck(t, check("2000-01-01T00:00Z"), health.OK, "1 of 1 bootstrap nodes accepted this node")
+	wantCheck(t, check("2000-01-01T00:00Z"), health.OK, "1 of 1...accepted")
 }

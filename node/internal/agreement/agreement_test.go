@@ -3,6 +3,7 @@ package agreement_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -78,8 +79,8 @@ func TestJudgeNamesOutliersOnlyAgainstAMajority(t *testing.T) {
 func TestTieNamesBothGroups(t *testing.T) {
 	t.Parallel()
 	got := judge(t, 3, true, "100", "100", "95", "95").DescribeTie(roster.Names{{1}: "a", {2}: "b", {3}: "c", {4}: "d"})
-	if want := "no majority: 95 from c and d versus 100 from a and b"; got != want {
-		t.Errorf("got %q, want %q", got, want)
+	if want := `no majority.*95 .*c and d.*100 .*a and b`; !regexp.MustCompile(want).MatchString(got) {
+		t.Errorf("got %q, want a match for %q", got, want)
 	}
 }
 

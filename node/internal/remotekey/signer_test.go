@@ -159,7 +159,7 @@ func TestHangingSignerTimesOutBacksOffAndRecovers(t *testing.T) {
 			for _, want := range []time.Duration{timeout, 0} {
 				began := time.Now()
 				_, err := key.Sign(signing.Digest{})
-				if took := time.Since(began); took != want || err == nil || err.Error() != "the signer did not respond within 2s" {
+				if took := time.Since(began); took != want || err == nil || !strings.Contains(err.Error(), "within 2s") {
 					t.Fatalf("got %v after %v, want an error after %v", err, took, want)
 				}
 			}
