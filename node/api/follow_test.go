@@ -30,7 +30,7 @@ func TestFollowDeliversPricesUntilCallbackStops(t *testing.T) {
 	defer func() {
 		stop()
 		if err := <-ended; err != nil {
-			t.Error(err)
+			t.Errorf("Run = %v, want nil", err)
 		}
 	}()
 	enough := errors.New("enough")

@@ -25,7 +25,7 @@ func runServer(t *testing.T, o api.Options) (s *api.Server, stop func()) {
 	return s, func() {
 		cancel()
 		if err := <-ended; err != nil {
-			t.Error(err)
+			t.Errorf("Run = %v, want nil", err)
 		}
 	}
 }

@@ -87,7 +87,7 @@ func start(t *testing.T, o devnet.Options) {
 	go func() { ended <- devnet.Run(t.Context(), o) }()
 	t.Cleanup(func() {
 		if err := <-ended; err != nil {
-			t.Error(err)
+			t.Errorf("Run = %v, want nil", err)
 		}
 	})
 }

@@ -105,7 +105,7 @@ func bootstrap(t *testing.T, members ...signing.Address) peer.AddrInfo {
 	}
 	t.Cleanup(func() {
 		if err := errors.Join(joined.Close(), h.Close()); err != nil {
-			t.Error(err)
+			t.Errorf("close the bootstrap node: %v", err)
 		}
 	})
 	return peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}

@@ -47,7 +47,7 @@ func TestIgnoredSettingIsReported(t *testing.T) {
 		var log strings.Builder
 		parts := node.Parts{Log: slog.New(slog.NewTextHandler(&log, nil)), Now: time.Now}
 		if err := node.Serve(stopped, cfg, parts, "test"); err != nil {
-			t.Error(err)
+			t.Errorf("Serve = %v, want nil", err)
 		}
 		if strings.Count(log.String(), `level=WARN msg="setting ignored" detail="`+warning) != 1 {
 			t.Errorf("bootstrap = %t: want one warning with %q, got the log:\n%s", cfg.Bootstrap, warning, &log)
