@@ -10,7 +10,7 @@ import (
 
 const alertmanagerFile = "deploy/alertmanager/alertmanager.yml"
 
-// alert has the fields of a rule by their names, whatever their depth.
+// alert holds the fields of an alerting rule by name, ignoring their nesting.
 type alert map[string]string
 
 func readAlerts(t *testing.T) (alerts []alert) {
@@ -26,7 +26,7 @@ func readAlerts(t *testing.T) (alerts []alert) {
 		}
 	}
 	if len(alerts) < 30 {
-		t.Fatalf("read %d alerts", len(alerts))
+		t.Fatalf("parsed %d alerts, want at least 30", len(alerts))
 	}
 	return alerts
 }
@@ -35,14 +35,15 @@ func (a alert) severity() string {
 	return strings.TrimSuffix(strings.TrimPrefix(a["labels"], "{severity: "), "}")
 }
 
-// action returns what to do, with a word in place of the template that names the instance.
+// action returns the alert's action, with INSTANCE in place of the template that names the instance.
 func (a alert) action() string {
 	instance := regexp.MustCompile(`{{ \$labels.instance }}|{{ range .*?{{ \.Labels.instance }}{{ end }}`)
 	return instance.ReplaceAllString(a["action"], "INSTANCE")
 }
 
-// TestAlerts: each alert is whole, names an instance, has a unit test, and links to its own paragraph.
-func TestAlerts(t *testing.T) {
+// Each alert must have all its fields, name the instance, link to its section of the runbook, and have unit tests in
+// which it fires and stays silent.
+func TestEveryAlertIsDocumentedAndTested(t *testing.T) {
 	t.Parallel()
 	tests := read(t, alertTestsFile) + read(t, outageTestsFile)
 	var paragraphs strings.Builder
@@ -50,21 +51,21 @@ func TestAlerts(t *testing.T) {
 		name := a["alert"]
 		if a["summary"] == "" || a["description"] == "" ||
 			!slices.Contains([]string{"critical", "warning", "info"}, a.severity()) {
-			t.Errorf("%v lacks something", a)
+			t.Errorf("alert = %v, want a summary, a description and a valid severity", a)
 		}
 		if !strings.HasSuffix(a["runbook_url"], "/docs/alerts.md#"+strings.ToLower(name)) {
-			t.Errorf("%s links to %s", name, a["runbook_url"])
+			t.Errorf("%s links to %s, want its section of docs/alerts.md", name, a["runbook_url"])
 		}
 		hasInstance := name != "NoTargets" && name != "TargetsLost"
 		if hasInstance != strings.Contains(a.action(), "INSTANCE") {
 			t.Errorf("the action of %s must name the instance if there is one: %s", name, a.action())
 		}
-		asked := `alertname="` + name + `", alertstate="firing"}\)'\n\s+eval_time: \w+\n\s*`
-		if !regexp.MustCompile(asked + `exp_samples:`).MatchString(tests) {
-			t.Errorf("no unit test has %s fire", name)
+		query := `alertname="` + name + `", alertstate="firing"}\)'\n\s+eval_time: \w+\n\s*`
+		if !regexp.MustCompile(query + `exp_samples:`).MatchString(tests) {
+			t.Errorf("no unit test checks that %s fires", name)
 		}
-		if !regexp.MustCompile(asked + `(- |\z)`).MatchString(tests) {
-			t.Errorf("no unit test has %s stay silent", name)
+		if !regexp.MustCompile(query + `(- |\z)`).MatchString(tests) {
+			t.Errorf("no unit test checks that %s stays silent", name)
 		}
 		fmt.Fprintf(&paragraphs, "### %s\n\n*%s.* %s\n\n", name, a.severity(), a["description"])
 		if a.severity() == "critical" {
@@ -74,19 +75,19 @@ func TestAlerts(t *testing.T) {
 	section(t, "alerts", paragraphs.String())
 }
 
-// TestInhibitedAlertsExist: Alertmanager takes any name, so a wrong one would inhibit nothing.
+// Alertmanager accepts any name, so a misspelled one would silently inhibit nothing.
 func TestInhibitedAlertsExist(t *testing.T) {
 	t.Parallel()
 	alerts := readAlerts(t)
 	matcher := regexp.MustCompile(`alertname =~? "?([\w|]+)`)
 	matchers := matcher.FindAllStringSubmatch(read(t, alertmanagerFile), -1)
 	if len(matchers) < 10 {
-		t.Errorf("read %d matchers", len(matchers))
+		t.Errorf("parsed %d matchers, want at least 10", len(matchers))
 	}
 	for _, m := range matchers {
 		for name := range strings.SplitSeq(m[1], "|") {
 			if !slices.ContainsFunc(alerts, func(a alert) bool { return a["alert"] == name }) {
-				t.Errorf("%s names %s, which is no alert", alertmanagerFile, name)
+				t.Errorf("%s names %s, which is not a defined alert", alertmanagerFile, name)
 			}
 		}
 	}

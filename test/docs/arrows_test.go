@@ -9,11 +9,10 @@ import (
 
 const module = "github.com/gossip-price/gossip-price/"
 
-// arrows lists which packages of ours each package may import, but for global, global/price and global/input,
-// which all may. Programs, and helpers of tests, may import what they like. A package below a folder
-// "internal" belongs to the package that holds the folder: it may import what that one may, and the compiler
-// keeps all others out.
-func arrows() map[string][]string {
+// allowedImports lists the packages of this module that each package may import. Every package may also import
+// global, global/price and global/input. Programs and test helpers may import anything. A package under an "internal"
+// directory follows the rules of its parent, and the compiler prevents others from importing it.
+func allowedImports() map[string][]string {
 	return map[string][]string{
 		"global":                    {},
 		"global/price":              {},
@@ -83,24 +82,24 @@ func arrows() map[string][]string {
 	}
 }
 
-// owner returns the package that an internal package belongs to, unless it has arrows of its own, and every
-// other package itself.
+// owner returns the package whose import rules apply: the parent of an internal package that has no entry of its own,
+// and otherwise the package itself.
 func owner(name string) string {
-	if _, listed := arrows()[name]; listed {
+	if _, listed := allowedImports()[name]; listed {
 		return name
 	}
-	holder, _, _ := strings.Cut(name, "/internal")
-	return holder
+	parent, _, _ := strings.Cut(name, "/internal")
+	return parent
 }
 
-func TestArrows(t *testing.T) {
+func TestImportsFollowArchitecture(t *testing.T) {
 	t.Parallel()
 	const format = `{{.ImportPath}} {{join .Imports " "}}`
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-buildvcs=false", "-f", format, root+"...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
-	allowed := arrows()
+	allowed := allowedImports()
 	for line := range strings.Lines(string(out)) {
 		words := strings.Fields(line)
 		name := owner(strings.TrimPrefix(words[0], module))
@@ -110,7 +109,7 @@ func TestArrows(t *testing.T) {
 			continue
 		}
 		if !known {
-			t.Errorf("package %s has no place in the architecture", name)
+			t.Errorf("package %s is missing from allowedImports", name)
 		}
 		for _, imported := range words[1:] {
 			target, ours := strings.CutPrefix(imported, module)
@@ -118,14 +117,14 @@ func TestArrows(t *testing.T) {
 			shared := slices.Contains([]string{"global", "global/price", "global/input"}, target)
 			free := target == name || name != "global" && shared
 			if ours && !free && !slices.Contains(targets, target) {
-				t.Errorf("%s imports %s: no such arrow", name, target)
+				t.Errorf("%s imports %s, want only %q", name, target, targets)
 			}
 		}
 	}
 }
 
-// TestPureCore: what a package pulls in through others counts too.
-func TestPureCore(t *testing.T) {
+// Indirect dependencies count too.
+func TestCorePackagesAvoidHeavyDependencies(t *testing.T) {
 	t.Parallel()
 	for name, banned := range map[string][]string{
 		"consensus": {"github.com/jackc/pgx/v5", "modernc.org/sqlite", "github.com/libp2p/go-libp2p"},
@@ -137,26 +136,25 @@ func TestPureCore(t *testing.T) {
 		}
 		for _, other := range banned {
 			if slices.Contains(strings.Fields(string(out)), other) {
-				t.Errorf("%s depends on %s", name, other)
+				t.Errorf("%s depends on %s, which it must not link", name, other)
 			}
 		}
 	}
 }
 
-// TestBuilderGetsAll: .dockerignore lets through what the program is made of.
-func TestBuilderGetsAll(t *testing.T) {
+func TestDockerignoreAllowsAllSourcePackages(t *testing.T) {
 	t.Parallel()
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-buildvcs=false", "-deps", root+"cmd/gossip-price").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
-	let := strings.Split(read(t, ".dockerignore"), "\n")
+	patterns := strings.Split(read(t, ".dockerignore"), "\n")
 	for name := range strings.FieldsSeq(string(out)) {
-		folder, ours := strings.CutPrefix(name, module)
-		if ours && !slices.ContainsFunc(let, func(line string) bool {
-			return line != "" && line[0] == '!' && strings.HasPrefix(folder+"/", line[1:]+"/")
+		dir, ours := strings.CutPrefix(name, module)
+		if ours && !slices.ContainsFunc(patterns, func(line string) bool {
+			return line != "" && line[0] == '!' && strings.HasPrefix(dir+"/", line[1:]+"/")
 		}) {
-			t.Errorf("a builder of images does not get %s: name it in .dockerignore", folder)
+			t.Errorf("%s is missing from the Docker build context: allow it in .dockerignore", dir)
 		}
 	}
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// The SQL of docs/guides/prices.md finds the same candles as the program, in a day with gaps and second rows.
-func TestCandlesBySQL(t *testing.T) {
+// The query in docs/guides/prices.md must agree with the program on a day that has gaps and rounds with two rows.
+func TestDocumentedSQLYieldsSameCandles(t *testing.T) {
 	t.Parallel()
 	address := postgrestest.Start(t).Database(t)
 	if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: address}); err != nil {
@@ -53,12 +53,12 @@ func TestCandlesBySQL(t *testing.T) {
 		q.Until = page.Next
 	}
 	if want := candlesBySQL(t, address); len(want) != 22 || !slices.Equal(got, want) {
-		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		t.Errorf("the program's candles:\n%s\nwant the same 22 as the query:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
-// rowsAround returns rounds of 10 s from an hour before a day to an hour after it. A fifth of them, and
-// those of two outages, have no price. Some have two.
+// rowsAround returns rows for 10 s rounds, from an hour before the day until an hour after it. A fifth of the rounds
+// have no price, nor do those during two outages. Some rounds have two.
 func rowsAround(t *testing.T, day time.Time) (rows []consensus.Row) {
 	t.Helper()
 	isOutage := func(round time.Time) bool {
@@ -78,7 +78,7 @@ func rowsAround(t *testing.T, day time.Time) (rows []consensus.Row) {
 	return rows
 }
 
-// candlesBySQL runs the query of the document a year earlier, in a zone whose hours are not those of UTC.
+// candlesBySQL runs the guide's query for the previous year, in a time zone with a half-hour offset from UTC.
 func candlesBySQL(t *testing.T, address string) []string {
 	t.Helper()
 	all := blocks(read(t, "docs/guides/prices.md"))

@@ -10,31 +10,31 @@ import (
 	"testing"
 )
 
-const notAllowed = 77 // follow.sh's exit code where it can't make a machine of its own
+const exitNoSandbox = 77 // follow.sh's exit code if it can't create its sandbox
 
-// TestFollow follows the documents word for word, on a machine of its own.
-func TestFollow(t *testing.T) {
+// follow.sh runs the manual's commands verbatim in a sandbox.
+func TestDocumentedCommandsWork(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
-		t.Skip("only root can make a machine of its own")
+		t.Skip("creating the sandbox requires root")
 	}
 	script := exec.CommandContext(t.Context(), root+"test/docs/follow.sh")
 	out, err := script.CombinedOutput()
-	if script.ProcessState.ExitCode() == notAllowed {
+	if script.ProcessState.ExitCode() == exitNoSandbox {
 		t.Skipf("%s", out)
 	}
 	if err != nil {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("follow.sh failed: %v\n%s", err, out)
 	}
 }
 
-// TestImages: scripts/images.sh writes the digests that the registry names now into all files.
-func TestImages(t *testing.T) {
+// A mock docker reports a new digest, which scripts/images.sh must write to every file that pins an image.
+func TestImagesScriptUpdatesAllDigests(t *testing.T) {
 	t.Parallel()
-	folder, digest := t.TempDir(), strings.Repeat("0123456789abcdef", 4)
+	dir, digest := t.TempDir(), strings.Repeat("0123456789abcdef", 4)
 	write := func(name, content string) {
 		t.Helper()
-		name = filepath.Join(folder, name)
+		name = filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -47,16 +47,16 @@ func TestImages(t *testing.T) {
 		write(name, read(t, name))
 	}
 	write("bin/docker", "#!/bin/sh\n[ \"$1 $2\" != 'pull postgres:17.11' ] || echo pulling\necho 'Digest: sha256:"+digest+"'\n")
-	script := exec.CommandContext(t.Context(), folder+"/scripts/images.sh")
-	script.Env = append(os.Environ(), "PATH="+folder+"/bin:"+os.Getenv("PATH"))
+	script := exec.CommandContext(t.Context(), dir+"/scripts/images.sh")
+	script.Env = append(os.Environ(), "PATH="+dir+"/bin:"+os.Getenv("PATH"))
 	if out, err := script.CombinedOutput(); err != nil || strings.Count(string(out), digest) != 5 {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("images.sh: error %v, want success and 5 digests in:\n%s", err, out)
 	}
 	for _, name := range files {
-		content, err := os.ReadFile(filepath.Join(folder, name))
+		content, err := os.ReadFile(filepath.Join(dir, name))
 		renewed := strings.Count(string(content), "@sha256:"+digest)
 		if err != nil || renewed == 0 || renewed != strings.Count(read(t, name), "@sha256:") {
-			t.Errorf("%s: %d digests renewed, %v", name, renewed, err)
+			t.Errorf("%s: %d digests updated (error: %v), want all of them", name, renewed, err)
 		}
 	}
 }

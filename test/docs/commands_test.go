@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// elsewhere lists the code blocks that none of the scripts runs, each with the reason.
-func elsewhere() map[string]string {
+// blocksNotRunByScripts lists the code blocks that none of the scripts runs, each with the reason.
+func blocksNotRunByScripts() map[string]string {
 	return map[string]string{
 		"go install":            "follow.sh installs the binary as the deployment guide does",
 		"go test ./...":         "these are the steps of .ci/run",
@@ -24,15 +24,14 @@ func elsewhere() map[string]string {
 		"gossip-price prices --url https://": "needs a public host; test/public runs it through nginx",
 
 		"gossip-price org new acme --members members.txt\n": "consortium.sh runs it with a feeds file",
-		"export PKCS11_MODULE":                              "TestPKCS11Guide runs it",
-		"gossip-price keygen --from awskms://":              "TestRemoteKeys runs it",
+		"export PKCS11_MODULE":                              "TestPKCS11GuideYieldsAnAddress runs it",
+		"gossip-price keygen --from awskms://":              "TestRemoteKeysSignAndRecoverFromOutage runs it",
 		"gossip-price org join acme\n":                      "consortium.sh runs it with a secret",
-		"gossip-price org change acme --remove beta":        "TestConsortiumLife runs it",
+		"gossip-price org change acme --remove beta":        "TestConsortiumLifecycleFollowsGuides runs it",
 	}
 }
 
-// TestCommandsAreRun checks that some test runs every code block in the documents.
-func TestCommandsAreRun(t *testing.T) {
+func TestEveryCodeBlockIsRunByATest(t *testing.T) {
 	t.Parallel()
 	run := regexp.MustCompile(`(?m)^[^#\n]*(?:follow|block).* (\S+\.md) ("[^"]+"|'[^']+'|\S+)`)
 	var calls [][]string
@@ -41,7 +40,7 @@ func TestCommandsAreRun(t *testing.T) {
 	} {
 		calls = append(calls, run.FindAllStringSubmatch(read(t, script), -1)...)
 	}
-	files, reasons, seen := documents(t), elsewhere(), map[string]bool{}
+	files, reasons, seen := documents(t), blocksNotRunByScripts(), map[string]bool{}
 	for _, file := range files {
 		// The tests in test/onchain fail unless they run each block of these guides.
 		onchain := slices.Contains([]string{"docs/guides/contracts.md", "docs/guides/solidity.md", "docs/guides/feeds.md"}, file)
@@ -85,8 +84,7 @@ func blocks(document string) (list []string) {
 	return list
 }
 
-// TestNames checks that the tests and scripts named in the documents exist.
-func TestNames(t *testing.T) {
+func TestCitedTestsAndScriptsExist(t *testing.T) {
 	t.Parallel()
 	var code strings.Builder
 	err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// settingsOf returns a YAML file without its comments.
-func settingsOf(t *testing.T, file string) string {
+// withoutComments returns a YAML file without its comments.
+func withoutComments(t *testing.T, file string) string {
 	t.Helper()
 	return regexp.MustCompile(`(?m)(?:^| +)#.*`).ReplaceAllString(read(t, file), "")
 }
@@ -16,13 +16,13 @@ func wantLines(t *testing.T, text string, patterns ...string) {
 	t.Helper()
 	for _, pattern := range patterns {
 		if !regexp.MustCompile(`(?m)^ +` + pattern + `$`).MatchString(text) {
-			t.Errorf("no line %s in\n%s", pattern, text)
+			t.Errorf("want a line that matches %s in:\n%s", pattern, text)
 		}
 	}
 }
 
-// TestComposeLimits: each service has a memory limit and no capability, also the database.
-func TestComposeLimits(t *testing.T) {
+// Every service, including the database, must have a memory limit and no capabilities.
+func TestComposeServicesAreHardened(t *testing.T) {
 	t.Parallel()
 	hardened := []string{
 		`mem_limit: \$\{\w+_MEMORY:-\d+[mg]\}`,
@@ -30,7 +30,7 @@ func TestComposeLimits(t *testing.T) {
 		`security_opt: \["no-new-privileges:true"\]`,
 	}
 	for _, file := range []string{"docker-compose.yaml", "node/org/template/docker-compose.yaml"} {
-		text := settingsOf(t, file)
+		text := withoutComments(t, file)
 		wantLines(t, regexp.MustCompile(`x-app: &app\n(?: .*\n)+`).FindString(text), hardened...)
 		wantLines(t, regexp.MustCompile(`x-node: &node\n(?: .*\n)+`).FindString(text), `<<: \*app`)
 		database := regexp.MustCompile(`\n  db:\n(?:    .*\n)+`).FindString(text)

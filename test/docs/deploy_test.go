@@ -14,8 +14,7 @@ const (
 	dashboardFile   = "deploy/grafana/dashboards/gossip-price.json"
 )
 
-// TestDeployedMetrics: alerts and dashboard ask for metrics that there are.
-func TestDeployedMetrics(t *testing.T) {
+func TestAlertsAndDashboardUseExistingMetrics(t *testing.T) {
 	t.Parallel()
 	documented := read(t, "docs/reference/metrics.md")
 	names := regexp.MustCompile(`\bgossip_price_[a-z0-9_]+`)
@@ -23,24 +22,25 @@ func TestDeployedMetrics(t *testing.T) {
 	for _, file := range []string{alertsFile, dashboardFile, alertTestsFile, outageTestsFile} {
 		found := names.FindAllString(read(t, file), -1)
 		if len(found) < 10 {
-			t.Errorf("%s names %d metrics", file, len(found))
+			t.Errorf("%s names %d metrics, want at least 10", file, len(found))
 		}
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(found))) {
 			if !strings.Contains(documented, "`"+name+"`") &&
 				!strings.Contains(documented, "`"+suffix.ReplaceAllString(name, "")+"` | histogram") {
-				t.Errorf("%s asks for %s, which no node has", file, name)
+				t.Errorf("%s uses %s, which is not in docs/reference/metrics.md", file, name)
 			}
 		}
 	}
 }
 
-// TestUnit: to systemd the end of a process whose log can't be written is a clean one, so it starts a node again after any.
-func TestUnit(t *testing.T) {
+// A process that can't write its log ends in a way that systemd considers clean, so the unit must restart the node
+// after any exit.
+func TestSystemdUnitAlwaysRestartsNode(t *testing.T) {
 	t.Parallel()
 	unit := read(t, "deploy/systemd/gossip-price.service")
 	for _, line := range []string{"Restart=always", "StartLimitIntervalSec=0", "EnvironmentFile=/etc/gossip-price/node.env"} {
 		if !strings.Contains(unit, "\n"+line+"\n") {
-			t.Errorf("no line %s", line)
+			t.Errorf("the unit is missing the line %s", line)
 		}
 	}
 }
@@ -64,13 +64,13 @@ func TestJoinedUnitIsSandboxed(t *testing.T) {
 	_, sandbox, _ := strings.Cut(read(t, "deploy/systemd/gossip-price.service"), "LimitNOFILE")
 	directives := regexp.MustCompile(`(?m)^[A-Z]\w+=.*$`).FindAllString(sandbox, -1)
 	if len(directives) < 20 {
-		t.Fatalf("found only %d directives", len(directives))
+		t.Fatalf("found %d directives, want at least 20", len(directives))
 	}
 	for _, directive := range directives {
 		// The node runs as the operator, from a directory that may be in their home.
 		exempt := directive == "ProtectHome=yes" || directive == "RemoveIPC=yes"
 		if !exempt && !strings.Contains(joined, "\n"+directive+"\n") {
-			t.Errorf("missing %s", directive)
+			t.Errorf("the unit that 'org join' writes is missing %s", directive)
 		}
 	}
 }

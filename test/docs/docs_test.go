@@ -83,7 +83,7 @@ func section(t *testing.T, name, want string) {
 	}
 }
 
-// table is a table of Markdown.
+// table builds a Markdown table.
 type table struct{ strings.Builder }
 
 func newTable(head ...string) *table {
@@ -110,7 +110,7 @@ func settingsTable(settings []config.Setting) string {
 	return t.String()
 }
 
-// metricsTable has the metrics of ours, not those of the Go runtime, the process and libp2p.
+// metricsTable lists our own metrics, without those of the Go runtime, the process and libp2p.
 func metricsTable(t *testing.T, registry prometheus.Gatherer) string {
 	t.Helper()
 	families, err := registry.Gather()
@@ -126,8 +126,8 @@ func metricsTable(t *testing.T, registry prometheus.Gatherer) string {
 	return list.String()
 }
 
-// TestTables has the tables that are made from the code. They are written one after the other: some share a document.
-func TestTables(t *testing.T) {
+// The tables are generated one at a time, because some share a document.
+func TestGeneratedTablesAreUpToDate(t *testing.T) {
 	t.Parallel()
 	section(t, "settings", settingsTable(config.Settings()))
 	section(t, "relay settings", settingsTable(config.RelaySettings()))
@@ -138,7 +138,7 @@ func TestTables(t *testing.T) {
 	}
 	section(t, "checks", checks.String())
 
-	routes, metrics := served(t)
+	routes, metrics := routesAndMetrics(t)
 	section(t, "routes", routes)
 	section(t, "metrics", metrics)
 
@@ -151,7 +151,7 @@ func TestTables(t *testing.T) {
 	section(t, "source limits", sourceLimits())
 }
 
-// sourceLimits returns the table of what the exchanges allow.
+// sourceLimits returns the table of the exchanges' rate limits and terms of use.
 func sourceLimits() string {
 	list := newTable("Source", "Rate limit per IP address", "Interval between a node's requests", "Commercial use")
 	for _, e := range source.Exchanges() {
@@ -167,7 +167,7 @@ func sourceLimits() string {
 	return list.String()
 }
 
-// sources returns the table of exchanges, with requests for ETH that can be tried.
+// sources returns the table of exchanges, with a working example request for ETH.
 func sources() string {
 	list := newTable("Source", "Quote currencies", "Example request", "Batch request", "Reports a timestamp")
 	for _, e := range source.Exchanges() {
@@ -177,18 +177,18 @@ func sources() string {
 		}
 		example := strings.NewReplacer("{BASE}", "ETH", "{QUOTE}", quotes[0], "{base}", "eth",
 			"{quote}", strings.ToLower(quotes[0]), "{:}", "")
-		says := map[bool]string{true: "yes", false: "no"}[strings.Contains(e.One.Answer, "{TIME}")]
+		hasTimestamp := map[bool]string{true: "yes", false: "no"}[strings.Contains(e.One.Answer, "{TIME}")]
 		in := strings.Join(strings.Fields(e.Quotes), ", ")
 		if in == "" {
 			in = "any"
 		}
-		list.row(code(e.Name), in, code(e.Address+example.Replace(e.One.Get)), code(example.Replace(e.All.Get)), says)
+		list.row(code(e.Name), in, code(e.Address+example.Replace(e.One.Get)), code(example.Replace(e.All.Get)), hasTimestamp)
 	}
 	return list.String()
 }
 
-// served returns what a node serves: its routes and its metrics.
-func served(t *testing.T) (routes, metrics string) {
+// routesAndMetrics starts a node's API, and returns the tables of its routes and metrics.
+func routesAndMetrics(t *testing.T) (routes, metrics string) {
 	t.Helper()
 	server, err := api.Listen(t.Context(), api.Options{Addr: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -211,13 +211,13 @@ func served(t *testing.T) (routes, metrics string) {
 		if err := <-ended; err != nil {
 			t.Error(err)
 		}
-		if err := n.Run(ctx); err != nil { // closes it
+		if err := n.Run(ctx); err != nil { // closes the node
 			t.Error(err)
 		}
 	}()
 	registry, ok := server.Metrics().(prometheus.Gatherer)
 	if !ok {
-		t.Fatal("the server's registry can't be read")
+		t.Fatalf("the server's registry is a %T, want a prometheus.Gatherer", server.Metrics())
 	}
 	return routesOf(t, "http://"+server.Addr()), metricsTable(t, registry)
 }
@@ -254,7 +254,7 @@ func routesOf(t *testing.T, base string) string {
 	return routes.String()
 }
 
-// labels returns the names of a family's labels with all their values, but for those that follow from the settings.
+// labels returns a family's label names and their values. It omits values that depend on the configuration.
 func labels(f *dto.MetricFamily) string {
 	values := map[string][]string{}
 	for _, m := range f.GetMetric() {

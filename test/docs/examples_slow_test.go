@@ -25,9 +25,10 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// lies are what somebody between a node and its reader makes of a row's price: one that nobody has signed, alone or
-// beside the true one. JSON readers take the first, the last, or either case.
-func lies() []string {
+// forgedPrices returns what an attacker between a node and its client could replace a row's price with: an unsigned
+// price, alone or next to the real one. JSON parsers differ in whether the first or the last duplicate key wins, and
+// in whether case matters.
+func forgedPrices() []string {
 	const honest = `"price":"2500.25"`
 	return []string{
 		`"price":"9999.25"`, `"price":"9999.25",` + honest, honest + `,"price":"9999.25"`, `"Price":"9999.25",` + honest,
@@ -35,82 +36,82 @@ func lies() []string {
 	}
 }
 
-// TestExamples: the examples print a price that a quorum has signed, and none that somebody on the way has changed.
-func TestExamples(t *testing.T) {
+// The examples must print a price that a quorum has signed, and none that was altered in transit.
+func TestExamplesPrintOnlySignedPrices(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	command := func(where, name string, arguments ...string) *exec.Cmd {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 		t.Cleanup(cancel)
 		c := exec.CommandContext(ctx, name, arguments...)
 		c.Dir = where
-		c.Env = append(os.Environ(), "PATH="+folder+":"+os.Getenv("PATH"))
+		c.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
 		return c
 	}
-	js := filepath.Join(folder, "js")
+	js := filepath.Join(dir, "js")
 	if err := os.CopyFS(js, os.DirFS(root+"docs/examples/js")); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []*exec.Cmd{
-		command(root, "go", "build", "-buildvcs=false", "-o", filepath.Join(folder, "gossip-price"), "./cmd/gossip-price"),
-		command(root, "go", "build", "-buildvcs=false", "-o", filepath.Join(folder, "follow"), "./docs/examples/go"),
+		command(root, "go", "build", "-buildvcs=false", "-o", filepath.Join(dir, "gossip-price"), "./cmd/gossip-price"),
+		command(root, "go", "build", "-buildvcs=false", "-o", filepath.Join(dir, "follow"), "./docs/examples/go"),
 		command(js, "npm", "ci", "--ignore-scripts", "--silent"),
 	} {
 		if out, err := c.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", c, err, out)
 		}
 	}
-	var asked atomic.Int32
+	var requests atomic.Int32
 	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
+		requests.Add(1)
 		<-r.Context().Done()
 	}))
 	defer silent.Close()
 	member := "0x" + strings.Repeat("1", 40)
 	_ = command(root, "timeout", "40", "follow", silent.URL, "ETH-USD", "devnet", "3", member).Run()
-	if asked.Load() < 2 {
-		t.Error("the example in Go waits for a silent node for ever")
+	if requests.Load() < 2 {
+		t.Errorf("the Go example sent %d requests to an unresponsive node, want a retry", requests.Load())
 	}
-	node, members := network(t, folder)
+	node, members := startDevnet(t, dir)
 	list, err := os.ReadFile(members)
 	if err != nil {
 		t.Fatal(err)
 	}
 	addresses := regexp.MustCompile(`0x[0-9a-fA-F]{40}`).FindAllString(string(list), -1)
-	for _, lie := range append(lies(), "") {
+	for _, forgery := range append(forgedPrices(), "") {
 		url := node
-		if lie != "" {
-			url = liar(t, node, lie)
+		if forgery != "" {
+			url = tamperingProxy(t, node, forgery)
 		}
 		check := command(js, "node", append([]string{"check.mjs", "devnet", "3"}, addresses...)...)
-		check.Stdin = strings.NewReader(rowsOf(t, url))
-		// This one follows the prices until it is stopped.
+		check.Stdin = strings.NewReader(fetchRows(t, url))
+		// The Go example follows the prices until it is stopped.
 		follow := command(root, "sh", append([]string{"-c", `timeout 4 follow "$@"`, "sh", url, "ETH-USD", "devnet", "3"}, addresses...)...)
 		for _, c := range []*exec.Cmd{
 			check, follow, command(root, "sh", "docs/examples/read.sh", url, "ETH-USD", "devnet", "3", members),
 		} {
-			said, err := c.Output()
-			if strings.Contains(string(said), "ETH-USD 9999.25") {
-				t.Errorf("%s with %s prints a price that nobody has signed:\n%s", c, lie, said)
+			output, err := c.Output()
+			if strings.Contains(string(output), "ETH-USD 9999.25") {
+				t.Errorf("%s with %s prints a price that nobody has signed:\n%s", c, forgery, output)
 			}
-			if honest := strings.Contains(string(said), "ETH-USD 2500.25"); lie == "" && (!honest || (err != nil && c != follow)) {
-				t.Errorf("%s: %v\n%s", c, err, said)
+			if honest := strings.Contains(string(output), "ETH-USD 2500.25"); forgery == "" && (!honest || (err != nil && c != follow)) {
+				t.Errorf("%s: error %v, want success and the signed price in:\n%s", c, err, output)
 			}
 		}
 	}
 }
 
-// rowsOf returns a page of rows, a row a line, as they came.
-func rowsOf(t *testing.T, url string) (lines string) {
+// fetchRows returns a page of rows exactly as received, one per line.
+func fetchRows(t *testing.T, url string) (lines string) {
 	t.Helper()
-	answer, err := http.Get(url + "/v1/prices") //nolint:noctx // it lasts as long as the test
+	response, err := http.Get(url + "/v1/prices") //nolint:noctx // the test's timeout applies
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
+	defer response.Body.Close()
 	var page struct{ Prices []json.RawMessage }
-	if err := json.NewDecoder(answer.Body).Decode(&page); err != nil || len(page.Prices) == 0 {
-		t.Fatalf("%d prices, %v", len(page.Prices), err)
+	if err := json.NewDecoder(response.Body).Decode(&page); err != nil || len(page.Prices) == 0 {
+		t.Fatalf("got %d prices (error: %v), want at least one", len(page.Prices), err)
 	}
 	for _, row := range page.Prices {
 		lines += string(row) + "\n"
@@ -118,10 +119,10 @@ func rowsOf(t *testing.T, url string) (lines string) {
 	return lines
 }
 
-// network runs a devnet whose price is 2500.25 until t is over. It returns a node's URL and the file with the members.
-func network(t *testing.T, folder string) (url, members string) {
+// startDevnet runs a devnet with a price of 2500.25 until the test ends. It returns a node's URL and the roster file.
+func startDevnet(t *testing.T, dir string) (url, members string) {
 	t.Helper()
-	prices, data := filepath.Join(folder, "one.csv"), filepath.Join(folder, "net")
+	prices, data := filepath.Join(dir, "one.csv"), filepath.Join(dir, "net")
 	if err := os.WriteFile(prices, []byte("time,close\n2026-01-01T00:00:00Z,2500.25\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -160,8 +161,8 @@ func network(t *testing.T, folder string) (url, members string) {
 	return "", ""
 }
 
-// liar passes the answers of a node on, streams too, with a lie for each price.
-func liar(t *testing.T, node, lie string) string {
+// tamperingProxy forwards a node's responses, including streams, and replaces each price with the forgery.
+func tamperingProxy(t *testing.T, node, forgery string) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		request, err := http.NewRequestWithContext(r.Context(), http.MethodGet, node+r.URL.String(), http.NoBody)
@@ -169,15 +170,15 @@ func liar(t *testing.T, node, lie string) string {
 			t.Error(err)
 			return
 		}
-		answer, err := http.DefaultClient.Do(request)
+		response, err := http.DefaultClient.Do(request)
 		if err != nil {
-			return // the reader is gone
+			return // the client has disconnected
 		}
-		defer answer.Body.Close()
-		w.Header().Set("Content-Type", answer.Header.Get("Content-Type"))
-		lines := bufio.NewScanner(answer.Body)
+		defer response.Body.Close()
+		w.Header().Set("Content-Type", response.Header.Get("Content-Type"))
+		lines := bufio.NewScanner(response.Body)
 		for lines.Buffer(nil, 1<<20); lines.Scan(); {
-			_, _ = io.WriteString(w, strings.ReplaceAll(lines.Text(), `"price":"2500.25"`, lie)+"\n")
+			_, _ = io.WriteString(w, strings.ReplaceAll(lines.Text(), `"price":"2500.25"`, forgery)+"\n")
 			_ = http.NewResponseController(w).Flush()
 		}
 	}))

@@ -48,7 +48,7 @@ func examples(cell string) (texts []string) {
 }
 
 // In each row of docs/reference/input.md, the accepted examples are equivalent and the rejected ones fail.
-func TestFormsOfValues(t *testing.T) {
+func TestInputExamplesParseAsDocumented(t *testing.T) {
 	t.Parallel()
 	document := read(t, "docs/reference/input.md")
 	for kind, parse := range parsers() {
@@ -61,12 +61,12 @@ func TestFormsOfValues(t *testing.T) {
 		want, _ := parse(forms[0]) // the loop reports its error
 		for _, form := range forms {
 			if got, err := parse(form); err != nil || got != want {
-				t.Errorf("%s %q: %s, %v; want %s", kind, form, got, err, want)
+				t.Errorf("%s %q: got %s, %v; want %s", kind, form, got, err, want)
 			}
 		}
 		for _, form := range examples(row[2]) {
 			if got, err := parse(form); err == nil || !strings.Contains(err.Error(), "want ") {
-				t.Errorf("%s %q: %s, %v; want an error that describes the expected format", kind, form, got, err)
+				t.Errorf("%s %q: got %s, %v; want an error that describes the expected format", kind, form, got, err)
 			}
 		}
 	}

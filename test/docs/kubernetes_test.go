@@ -10,11 +10,11 @@ import (
 
 const manifestFile = "deploy/kubernetes/gossip-price.yaml"
 
-// TestManifestRules: the manifest keeps the rules of docs/guides/kubernetes.md. scripts/kubernetes.sh runs it.
-func TestManifestRules(t *testing.T) {
+// The manifest must follow the rules in docs/guides/kubernetes.md. scripts/kubernetes.sh deploys it.
+func TestManifestHasRequiredPodSettings(t *testing.T) {
 	t.Parallel()
 	var sets, headless int
-	for object := range strings.SplitSeq(settingsOf(t, manifestFile), "\n---\n") {
+	for object := range strings.SplitSeq(withoutComments(t, manifestFile), "\n---\n") {
 		if strings.Contains(object, "clusterIP: None") {
 			headless++
 			wantLines(t, object, "publishNotReadyAddresses: true")
@@ -38,25 +38,25 @@ func TestManifestRules(t *testing.T) {
 		)
 	}
 	if sets != 2 || headless != sets {
-		t.Errorf("%d StatefulSets, %d headless Services", sets, headless)
+		t.Errorf("got %d StatefulSets and %d headless Services, want 2 of each", sets, headless)
 	}
 }
 
-// TestManifestSettings: a node does not start with a GP_ variable that it does not know.
-func TestManifestSettings(t *testing.T) {
+// A node fails to start if an unknown GP_ variable is set.
+func TestManifestSetsOnlyKnownVariables(t *testing.T) {
 	t.Parallel()
 	known := map[string]bool{}
 	for _, setting := range config.Settings() {
 		known[setting.Name] = true
 		known[setting.Name+config.FileSuffix] = setting.Secret
 	}
-	names := regexp.MustCompile(`name: (GP_\w+)`).FindAllStringSubmatch(settingsOf(t, manifestFile), -1)
+	names := regexp.MustCompile(`name: (GP_\w+)`).FindAllStringSubmatch(withoutComments(t, manifestFile), -1)
 	if len(names) == 0 {
-		t.Error("the manifest sets nothing")
+		t.Error("the manifest sets no GP_ variables, want at least one")
 	}
 	for _, name := range names {
 		if !known[name[1]] {
-			t.Errorf("%s is no setting", name[1])
+			t.Errorf("the manifest sets %s, which is not a known setting", name[1])
 		}
 	}
 }

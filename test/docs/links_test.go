@@ -51,8 +51,8 @@ func sourceFiles(t *testing.T) (names []string) {
 	return names
 }
 
-// TestLinks checks every link between documents, and that the index links to every page of the manual.
-func TestLinks(t *testing.T) {
+// Every link between documents must resolve, and the index must link to every page of the manual.
+func TestLinksResolveAndIndexIsComplete(t *testing.T) {
 	t.Parallel()
 	const index = "docs/README.md"
 	link := regexp.MustCompile(`\]\(([^)\s]*)\)`)
@@ -80,8 +80,8 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// TestLinksFromCode checks the pages that messages, comments and alert rules refer to.
-func TestLinksFromCode(t *testing.T) {
+// Messages, comments and alert rules refer to pages of the manual.
+func TestLinksFromCodeResolve(t *testing.T) {
 	t.Parallel()
 	link := regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
 	count := 0
@@ -94,12 +94,11 @@ func TestLinksFromCode(t *testing.T) {
 		}
 	}
 	if count == 0 {
-		t.Error("found no references to the manual")
+		t.Error("found no references to the manual in the code, want at least one")
 	}
 }
 
-// TestRuleNumbers checks that every rule cited in the code is in the specification.
-func TestRuleNumbers(t *testing.T) {
+func TestCitedRulesExistInSpecification(t *testing.T) {
 	t.Parallel()
 	protocol := read(t, "docs/internals/protocol.md")
 	citation := regexp.MustCompile(`\b[Rr]ule (\d+\.\d+)`)
@@ -113,17 +112,16 @@ func TestRuleNumbers(t *testing.T) {
 		}
 	}
 	if count == 0 {
-		t.Error("found no citations")
+		t.Error("found no rule citations in the code, want at least one")
 	}
 }
 
-// TestDependencies checks that the architecture page lists every direct dependency.
-func TestDependencies(t *testing.T) {
+func TestArchitectureListsDirectDependencies(t *testing.T) {
 	t.Parallel()
 	const page = "docs/internals/architecture.md"
 	direct := regexp.MustCompile(`(?m)^\t(\S+) v\S+$`).FindAllStringSubmatch(read(t, "go.mod"), -1)
 	if len(direct) < 10 {
-		t.Fatalf("found only %d direct dependencies in go.mod", len(direct))
+		t.Fatalf("found %d direct dependencies in go.mod, want at least 10", len(direct))
 	}
 	for _, m := range direct {
 		if name := strings.TrimPrefix(m[1], "github.com/"); !strings.Contains(read(t, page), name) {

@@ -25,10 +25,10 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// TestConsortiumLife follows the guides through the life of a consortium that prices a fund. Each party has its own
-// directory, and they exchange only member lines and the public directory. The fund's API is the only mock.
+// The test follows the guides through the life of a consortium that prices a fund. Each party has its own directory,
+// and they exchange only member lines and the public directory. The fund's API is the only mock.
 // test/docs/consortium.sh covers running the nodes under Compose and systemd.
-func TestConsortiumLife(t *testing.T) {
+func TestConsortiumLifecycleFollowsGuides(t *testing.T) {
 	t.Parallel()
 	c := &consortium{shell: newShell(t), parties: map[string]*party{}}
 	c.found()
@@ -68,7 +68,7 @@ type consortium struct {
 	customerIsLate  atomic.Bool // the customer's mirror is expected to miss prices
 }
 
-// guide returns the first block of a guide that contains text. Pairs of an old and a new text replace placeholders.
+// guide returns the first block of a guide that contains text. replacements are pairs of a placeholder and its value.
 func (c *consortium) guide(name, text string, replacements ...string) string {
 	c.t.Helper()
 	blocks := blocksOf(c.read("../../docs/guides/" + name + ".md"))

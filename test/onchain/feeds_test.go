@@ -21,9 +21,9 @@ import (
 // feedSecret is the API key of the fund and of the RPC.
 const feedSecret = "k3y-that-must-not-leak"
 
-// TestFeedsGuide runs every block in docs/guides/feeds.md. The exchanges and the fund's API are mocks, and the
-// contracts run on anvil.
-func TestFeedsGuide(t *testing.T) {
+// The test runs every block in docs/guides/feeds.md. The exchanges and the fund's API are mocks, and the contracts
+// run on anvil.
+func TestFeedsGuideYieldsDocumentedPrices(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	o := &operator{shell: s, page: openPage(t, s.read("../../docs/guides/feeds.md"))}

@@ -26,9 +26,10 @@ const (
 	signerLatency = 100 * time.Millisecond
 )
 
-// TestRemoteKeys runs a node on AWS's SDK and local-kms, one on SoftHSM, and two released nodes. The quorum is
-// three, so every price needs a remote signature. A relay signs with the stand-in for Google's KMS.
-func TestRemoteKeys(t *testing.T) {
+// One node signs with AWS's SDK and local-kms, one with SoftHSM, and two are released nodes. The quorum is three, so
+// every price needs a remote signature. A relay signs with the mock of Google's KMS. Each remote signer hangs for a
+// while, and no round may be lost.
+func TestRemoteKeysSignAndRecoverFromOutage(t *testing.T) {
 	t.Parallel()
 	n := &remoteNetwork{shell: newShell(t), t: t}
 	keys := []*kmstest.Key{kmstest.AWS(t), kmstest.SoftHSM(t)}
@@ -43,21 +44,21 @@ func TestRemoteKeys(t *testing.T) {
 		key.SetDelay(time.Hour)
 		t.Log(n.awaitSigner(node, health.Failing))
 		if _, ready := node.Get("/readyz"); ready {
-			t.Errorf("node %d is ready without its signer", node.Number)
+			t.Errorf("node %d is ready while its signer hangs, want it not ready", node.Number)
 		}
 		n.awaitPush()
 		key.SetDelay(signerLatency)
 		t.Log(n.awaitSigner(node, health.OK))
 		n.awaitReady(node)
 		if metrics, _ := node.Get("/metrics"); !regexp.MustCompile(`signer_seconds_count{result="failed"} [1-9]`).MatchString(metrics) {
-			t.Errorf("node %d doesn't count its failed signatures", node.Number)
+			t.Errorf("node %d counts no failed signatures in signer_seconds_count, want at least one", node.Number)
 		}
 	}
 	n.awaitPush()
 	n.checkRows(first)
 }
 
-func TestPKCS11Guide(t *testing.T) {
+func TestPKCS11GuideYieldsAnAddress(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	wrapper, err := filepath.Abs("../../deploy/pkcs11-sign.sh")

@@ -17,10 +17,10 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// patience bounds each wait.
-const patience = 3 * time.Minute
+// waitTimeout bounds each wait.
+const waitTimeout = 3 * time.Minute
 
-// shell is an operator's terminal: its variables stay from one command to the next.
+// shell is an operator's terminal. Its variables persist between commands.
 type shell struct {
 	t         *testing.T
 	dir       string
@@ -28,13 +28,13 @@ type shell struct {
 	variables []string
 }
 
-// newShell returns a shell in an empty folder that has gossip-price, solcjs, anvil and cast.
+// newShell returns a shell in an empty directory, with gossip-price, solcjs, anvil and cast on its PATH.
 func newShell(t *testing.T) *shell {
 	t.Helper()
 	s := &shell{t: t, dir: t.TempDir()}
 	s.modules = s.npmInstall(".")
 	path := []string{filepath.Dir(cluster.Build(t)), filepath.Join(s.npmInstall("../../deploy/contracts"), ".bin")}
-	for _, tool := range []string{"anvil", "cast"} { // without their wrappers, which a kill would not pass
+	for _, tool := range []string{"anvil", "cast"} { // skip their npm wrappers, which don't forward a kill
 		platform := strings.Join([]string{tool, runtime.GOOS, runtime.GOARCH}, "-")
 		path = append(path, filepath.Join(s.modules, "@foundry-rs", platform, "bin"))
 	}
@@ -107,7 +107,7 @@ func (s *shell) await(script string) (output string) {
 			s.t.Logf("the last try printed:\n%s", output)
 		}
 	}()
-	cluster.Eventually(s.t, patience, script, func() (succeeded bool) {
+	cluster.Eventually(s.t, waitTimeout, script, func() (succeeded bool) {
 		output, succeeded = s.try(script)
 		return succeeded
 	})
@@ -123,7 +123,7 @@ func (s *shell) start(line string) (stop func()) {
 	command.Stderr = &log
 	s.check(command.Start())
 	stop = sync.OnceFunc(func() {
-		_ = command.Process.Kill() // it may have ended
+		_ = command.Process.Kill() // it may have exited already
 		_ = command.Wait()
 	})
 	s.t.Cleanup(func() {
@@ -135,7 +135,7 @@ func (s *shell) start(line string) (stop func()) {
 	return stop
 }
 
-// page hands out the blocks of commands of a document, in their order.
+// page yields the command blocks of a document in order.
 type page struct {
 	t      *testing.T
 	blocks []string
@@ -163,17 +163,17 @@ func openPage(t *testing.T, text string) *page {
 	return p
 }
 
-// next returns the next block, which must have a text. Pairs of an old and a new text replace placeholders.
+// next returns the next block, which must contain text. replacements are pairs of a placeholder and its value.
 func (p *page) next(text string, replacements ...string) string {
 	p.t.Helper()
 	if len(p.blocks) == 0 || !strings.Contains(p.blocks[0], text) {
-		p.t.Fatalf("the next block lacks %q: %q", text, p.blocks)
+		p.t.Fatalf("want %q in the next block; the remaining blocks are %q", text, p.blocks)
 	}
 	block := p.blocks[0]
 	p.blocks = p.blocks[1:]
 	for pair := range slices.Chunk(replacements, 2) {
 		if !strings.Contains(block, pair[0]) {
-			p.t.Fatalf("this block lacks %q:\n%s", pair[0], block)
+			p.t.Fatalf("want the placeholder %q in this block:\n%s", pair[0], block)
 		}
 		block = strings.ReplaceAll(block, pair[0], pair[1])
 	}

@@ -25,7 +25,8 @@ import (
 // notPublic is part of nginx's response to a path that isn't on the allowlist.
 const notPublic = "this path is not public"
 
-func TestNginx(t *testing.T) {
+// The subtests share one devnet behind nginx, and cover TLS, the allowlist, rate limits, streams and real clients.
+func TestNginxProxiesOnlyPublicAPI(t *testing.T) {
 	t.Parallel()
 	s := newDevnetSite(t)
 	for name, test := range map[string]func(*testing.T, *site){
@@ -93,7 +94,7 @@ func testRoutes(t *testing.T, s *site) {
 	}
 	for _, path := range private {
 		if r := c.get(path); r.status != http.StatusNotFound || !strings.Contains(r.body, notPublic) {
-			t.Errorf("%s is reachable: %d %.200s", path, r.status, r.body)
+			t.Errorf("%s: got %d %.200s, want nginx's 404", path, r.status, r.body)
 		}
 	}
 }
@@ -108,7 +109,7 @@ func testPaths(t *testing.T, s *site) {
 	} {
 		r := c.get(path)
 		if !strings.Contains(r.body, notPublic) || r.header.Get("Content-Type") != "application/problem+json" {
-			t.Errorf("%s: got %d %v %.200s", path, r.status, r.header, r.body)
+			t.Errorf("%s: got %d %v %.200s, want nginx's rejection as problem+json", path, r.status, r.header, r.body)
 		}
 	}
 	// The node must receive the normalized path. It would redirect these, or match another route.
@@ -171,10 +172,10 @@ func testRelayStartup(t *testing.T, s *site) {
 	c.stream("/v1/stream", "")
 	start := time.Now()
 	if got := fetchAll(c, 16, 6); !maps.Equal(got, map[int]int{http.StatusOK: 96}) {
-		t.Errorf("responses by status: %v", got)
+		t.Errorf("responses by status: %v, want 96 with 200", got)
 	}
 	if took := time.Since(start); took < 6*time.Second {
-		t.Errorf("96 requests took %s, which exceeds 10 per second after a burst of 30", took)
+		t.Errorf("96 requests took %s, want at least 6s (10 per second after a burst of 30)", took)
 	}
 }
 
@@ -189,14 +190,14 @@ func testEvents(t *testing.T, s *site) {
 		next("event: certificate")
 		var row struct{ ID string }
 		if err := json.Unmarshal([]byte(next("data: ")), &row); err != nil || row.ID == "" {
-			t.Fatalf("invalid event: %v", err)
+			t.Fatalf("event has ID %q (error: %v), want JSON with an ID", row.ID, err)
 		}
 		inARow++
 		if !strings.Contains(c.get("/v1/prices/latest").body, row.ID) {
 			inARow = 0
 		}
 		if time.Now().After(deadline) {
-			t.Fatal("events arrive late")
+			t.Fatalf("within %s, %d events in a row arrived while still the latest, want 4", timeout/2, inARow)
 		}
 	}
 	if resumed := c.stream("/v1/stream", position)("data: "); resumed != first {
@@ -211,7 +212,7 @@ func testIdleStream(t *testing.T, s *site) {
 	start := time.Now()
 	next("id: ")
 	if idle := time.Since(start); idle < 10*time.Second {
-		t.Errorf("the stream was idle for only %s", idle)
+		t.Errorf("the stream was idle for %s, want at least 10s", idle)
 	}
 }
 
@@ -260,12 +261,12 @@ func testPage(t *testing.T, s *site) {
 	mu.Lock()
 	defer mu.Unlock()
 	if err != nil || len(problems) > 0 || loaded[network.ResourceTypeStylesheet] == 0 {
-		t.Errorf("error %v, console %q, loaded %v", err, problems, loaded)
+		t.Errorf("error %v, console %q, loaded %v; want two updates, a stylesheet and no errors", err, problems, loaded)
 	}
 }
 
-// TestSlowResponses uses a stub, because a devnet's responses complete too quickly to overlap or be aborted.
-func TestSlowResponses(t *testing.T) {
+// The node is a stub, because a devnet's responses complete too quickly to overlap or be aborted.
+func TestNginxLimitsConnectionsAndForwardsAborts(t *testing.T) {
 	t.Parallel()
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintln(w, "first line")
@@ -291,6 +292,6 @@ func TestSlowResponses(t *testing.T) {
 		s.newClient(t).stream(path, "") // other clients are unaffected
 	}
 	if r := s.newClient(t).get("/v1/prices.csv?abort"); !strings.Contains(r.body, "unexpected EOF") {
-		t.Errorf("an aborted export looks complete: %d %q", r.status, r.body)
+		t.Errorf("aborted export: got %d %q, want an unexpected EOF", r.status, r.body)
 	}
 }

@@ -203,7 +203,7 @@ func (c *client) stream(target, lastEventID string) (next func(prefix string) st
 	}
 	c.t.Cleanup(func() { _ = resp.Body.Close() })
 	if resp.StatusCode != http.StatusOK {
-		c.t.Fatalf("%s: %s", target, resp.Status)
+		c.t.Fatalf("%s: got %s, want 200", target, resp.Status)
 	}
 	lines := bufio.NewScanner(resp.Body)
 	return func(prefix string) string {

@@ -17,9 +17,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// TestRoutes compares what the API says of itself: each route, parameter and field of each release is
-// there, with the same type.
-func TestRoutes(t *testing.T) {
+// Every route, parameter and field in a release's OpenAPI document must still exist, with the same type.
+func TestReleasedAPISchemaRemains(t *testing.T) {
 	t.Parallel()
 	server, err := api.Listen(t.Context(), api.Options{Addr: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -46,7 +45,7 @@ func TestRoutes(t *testing.T) {
 	}
 	forEachRelease(t, func(t *testing.T, r release) {
 		if lost := missing("", parse(t, r.read(t, "answers/openapi.json")), parse(t, text)); len(lost) > 0 {
-			t.Errorf("gone or changed:\n%s", strings.Join(lost, "\n"))
+			t.Errorf("want the released schema, but these parts are gone or changed:\n%s", strings.Join(lost, "\n"))
 		}
 	})
 }
@@ -59,8 +58,8 @@ func parse(t *testing.T, text []byte) (value any) {
 	return value
 }
 
-// TestMissing: the comparison of TestRoutes finds what is gone.
-func TestMissing(t *testing.T) {
+// This tests the helper that the compatibility tests rely on.
+func TestMissingFindsRemovedAndChangedFields(t *testing.T) {
 	t.Parallel()
 	type object = map[string]any
 	old := object{"a": object{"type": "string"}, "list": []any{"x", "y"}, "summary": "old words"}
@@ -76,22 +75,23 @@ func TestMissing(t *testing.T) {
 	}
 }
 
-// words are the parts of an OpenAPI description that people read.
-var words = []string{"summary", "description", "title", "version"}
+// proseFields are the parts of an OpenAPI document that are meant for people, and may change.
+var proseFields = []string{"summary", "description", "title", "version"}
 
-// isParameterPattern reports whether a path leads to the pattern of a parameter. That may go: the parameter
-// then takes more values.
+// isParameterPattern reports whether a path leads to a parameter's pattern. Removing a pattern is compatible, because
+// the parameter then accepts more values.
 func isParameterPattern(path string) bool {
 	return strings.HasSuffix(path, "/parameters/schema/pattern")
 }
 
-// missing lists what a JSON value had and today's lacks. Lists may get more elements, in any order.
+// missing lists the parts of an old JSON value that are missing or different today. Arrays may gain elements and
+// change order.
 func missing(path string, old, today any) (lost []string) {
 	switch old := old.(type) {
 	case map[string]any:
 		object, _ := today.(map[string]any)
 		for name, value := range old {
-			if text, isText := value.(string); isText && slices.Contains(words, name) && text != "" {
+			if text, isText := value.(string); isText && slices.Contains(proseFields, name) && text != "" {
 				continue
 			}
 			if other, has := object[name]; has {
@@ -121,9 +121,8 @@ var (
 	checkName  = regexp.MustCompile(`(?m)^gossip_price_check\{name="(\w+)"\}`)
 )
 
-// TestMetrics looks for each released metric and health check in docs/reference/metrics.md, which test/docs keeps equal
-// to the code.
-func TestMetrics(t *testing.T) {
+// The test looks the names up in docs/reference/metrics.md, which test/docs keeps in sync with the code.
+func TestReleasedMetricsAndChecksRemain(t *testing.T) {
 	t.Parallel()
 	documented, err := os.ReadFile(root + "/docs/reference/metrics.md")
 	if err != nil {
@@ -133,25 +132,24 @@ func TestMetrics(t *testing.T) {
 		recorded := r.read(t, "answers/metrics.txt")
 		metrics, checks := metricType.FindAllSubmatch(recorded, -1), checkName.FindAllSubmatch(recorded, -1)
 		if len(metrics) < 30 || len(checks) < 10 {
-			t.Errorf("%d metrics and %d checks are recorded", len(metrics), len(checks))
+			t.Errorf("%d metrics and %d checks are recorded, want at least 30 and 10", len(metrics), len(checks))
 		}
 		for _, m := range metrics {
 			if row := fmt.Sprintf("| `%s` | %s |", m[1], m[2]); !strings.Contains(string(documented), row) {
-				t.Errorf("no metric %s", row)
+				t.Errorf("metrics.md is missing the released metric %s", row)
 			}
 		}
 		for _, m := range checks {
 			row := fmt.Sprintf("`gossip_price_check` \\| gauge \\|[^|]* %s[, ]", m[1])
 			if !regexp.MustCompile(row).Match(documented) {
-				t.Errorf("no check %s", m[1])
+				t.Errorf("metrics.md is missing the released check %s", m[1])
 			}
 		}
 	})
 }
 
-// TestContracts: each function, event and error of each release's contracts is there, with the same
-// types.
-func TestContracts(t *testing.T) {
+// Every function, event and error of a released contract must still exist, with the same types.
+func TestReleasedContractABIsRemain(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
 		for _, name := range []string{"GossipPrice.json", "PriceFeed.json"} {
@@ -159,22 +157,21 @@ func TestContracts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			now := signatures(t, today)
-			then := signatures(t, r.read(t, "contracts/"+name))
-			if len(then) < 5 {
-				t.Errorf("%s had %d functions, events and errors", name, len(then))
+			current := signatures(t, today)
+			released := signatures(t, r.read(t, "contracts/"+name))
+			if len(released) < 5 {
+				t.Errorf("%s had %d functions, events and errors, want at least 5", name, len(released))
 			}
-			for _, signature := range then {
-				if !slices.Contains(now, signature) {
-					t.Errorf("%s has no %s", name, signature)
+			for _, signature := range released {
+				if !slices.Contains(current, signature) {
+					t.Errorf("%s is missing the released %s", name, signature)
 				}
 			}
 		}
 	})
 }
 
-// signatures lists what a contract's ABI has, but for its constructor: a new contract may be deployed in
-// another way.
+// signatures lists the entries of a contract's ABI. It omits the constructor, which may change between versions.
 func signatures(t *testing.T, compiled []byte) (list []string) {
 	t.Helper()
 	type parameter struct{ Type string }

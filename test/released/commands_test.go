@@ -28,71 +28,70 @@ func flagsIn(help string) map[string]string {
 	return flags
 }
 
-// TestFlags finds each released command and flag in today's help. The wording of the help may change.
-func TestFlags(t *testing.T) {
+// The test reads --help, whose wording may change.
+func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
 		pages, err := os.ReadDir(r.path("help"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		program, count := todaysProgram(t), 0
+		program, count := currentProgram(t), 0
 		for _, page := range pages {
 			words := strings.Split(strings.TrimSuffix(page.Name(), ".txt"), "_")
 			command := strings.Join(words, " ")
 			help, code := run(t, program, "", nil, append(words[1:], "--help")...)
 			// For an unknown command, the program may print the help of its parent.
 			if code != 0 || !strings.Contains(help, "Usage:\n  "+command) {
-				t.Errorf("no command %q", command)
+				t.Errorf("%s --help exited with %d, want 0 and the command's usage:\n%s", command, code, help)
 				continue
 			}
 			today := flagsIn(help)
-			for flag, then := range flagsIn(string(r.read(t, "help/"+page.Name()))) {
+			for flag, released := range flagsIn(string(r.read(t, "help/"+page.Name()))) {
 				count++
-				now, found := today[flag]
+				current, found := today[flag]
 				if !found {
-					t.Errorf("%s has no flag %s", command, flag)
-				} else if !strings.HasSuffix(now, then) || strings.HasSuffix(now, "VALUE") != strings.HasSuffix(then, "VALUE") {
-					t.Errorf("%s: %s has the form %q, and had %q", command, flag, now, then)
+					t.Errorf("%s is missing the released flag %s", command, flag)
+				} else if !strings.HasSuffix(current, released) || strings.HasSuffix(current, "VALUE") != strings.HasSuffix(released, "VALUE") {
+					t.Errorf("%s: %s has the form %q, want the released form %q", command, flag, current, released)
 				}
 			}
 		}
 		if len(pages) < 20 || count < 60 {
-			t.Errorf("%d commands and %d flags are recorded", len(pages), count)
+			t.Errorf("%d commands and %d flags are recorded, want at least 20 and 60", len(pages), count)
 		}
 	})
 }
 
-// TestSettings compares the defaults, and the settings that the env files of "org new" stand for.
-func TestSettings(t *testing.T) {
+// The test compares the defaults, and the settings that result from the env files of "org new".
+func TestReleasedSettingsKeepTheirValues(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
 		for recorded, settings := range map[string][]string{
 			"settings.json":     nil,
 			"org-settings.json": environment(t, r.path("org"), "network.env", "node1.env"),
 		} {
-			var then map[string]any
-			if err := json.Unmarshal(r.read(t, recorded), &then); err != nil || len(then) < 25 {
-				t.Fatalf("%d settings, %v", len(then), err)
+			var released map[string]any
+			if err := json.Unmarshal(r.read(t, recorded), &released); err != nil || len(released) < 25 {
+				t.Fatalf("%s has %d settings (error: %v), want at least 25", recorded, len(released), err)
 			}
 			if r.ipv4Only { // release 64e38eb listens on IPv4 only
-				then["GP_CONNECTIONADDR"] = "/ip4/0.0.0.0/tcp/8000,/ip6/::/tcp/8000"
+				released["GP_CONNECTIONADDR"] = "/ip4/0.0.0.0/tcp/8000,/ip6/::/tcp/8000"
 			}
-			now := mustRun(t, todaysProgram(t), "", settings, "config", "--json")
-			if lost := missing("", then, parse(t, []byte(now))); len(lost) > 0 {
+			current := mustRun(t, currentProgram(t), "", settings, "config", "--json")
+			if lost := missing("", released, parse(t, []byte(current))); len(lost) > 0 {
 				t.Errorf("%s: gone or changed:\n%s", recorded, strings.Join(lost, "\n"))
 			}
 		}
 	})
 }
 
-// TestVerify verifies the recorded rows in each of their forms.
-func TestVerify(t *testing.T) {
+func TestVerifyAcceptsReleasedRowFormats(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
 		verify := func(want int, signers, file string) {
 			t.Helper()
-			out, code := run(t, todaysProgram(t), r.path("."), nil,
+			out, code := run(t, currentProgram(t), r.path("."), nil,
 				"verify", "--signers", signers, "--quorum", "3", "--network", cluster.Network, file)
 			if code != want {
 				t.Errorf("verify %s by %s: exit code %d, want %d\n%s", file, signers, code, want, out)
@@ -111,8 +110,8 @@ func TestVerify(t *testing.T) {
 	})
 }
 
-// TestOrganisation replaces a member in the directory that a release's "org new" created, and reads a key file.
-func TestOrganisation(t *testing.T) {
+// The test replaces a member in the directory that a release's "org new" created, and reads the release's key file.
+func TestReleasedOrgDirectoryAndKeyStayUsable(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
 		dir := r.copyOf(t, "org")
@@ -122,19 +121,19 @@ func TestOrganisation(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		mustRun(t, todaysProgram(t), dir, nil, "org", "change", ".", "--add", "node5", "--remove", "node1", "--at", "+2h")
+		mustRun(t, currentProgram(t), dir, nil, "org", "change", ".", "--add", "node5", "--remove", "node1", "--at", "+2h")
 		roster, err := os.ReadFile(filepath.Join(dir, "roster.txt"))
 		if err != nil || !strings.Contains(string(roster), " until=") || !strings.Contains(string(roster), "node5") {
-			t.Errorf("the roster after the change: %v\n%s", err, roster)
+			t.Errorf("want node5 and an until= date in the changed roster (error: %v):\n%s", err, roster)
 		}
 
 		if err := os.WriteFile(filepath.Join(dir, "node.key"), r.read(t, "node.key"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		out := mustRun(t, todaysProgram(t), dir, nil, "keygen", "--from", "node.key")
+		out := mustRun(t, currentProgram(t), dir, nil, "keygen", "--from", "node.key")
 		for line := range strings.Lines(string(r.read(t, "key.txt"))) { // the address and the peer ID
 			if words := strings.Fields(line); !strings.Contains(out, words[len(words)-1]) {
-				t.Errorf("the key does not have the %s; it has\n%s", line, out)
+				t.Errorf("want the recorded %q in keygen's output:\n%s", line, out)
 			}
 		}
 	})
@@ -150,15 +149,14 @@ func (r release) serveResponses(t *testing.T) string {
 	return node.URL
 }
 
-// TestReleasedNode runs today's commands against the responses of a released node.
-func TestReleasedNode(t *testing.T) {
+func TestCommandsReadReleasedNodeResponses(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
 		node := r.serveResponses(t)
 		for command, want := range map[string]string{
 			"status": recordedPair, "healthcheck --ready": "", "why latest": recordedPair, "prices --limit 3": recordedPair,
 		} {
-			out := mustRun(t, todaysProgram(t), "", nil, append(strings.Fields(command), "--url", node)...)
+			out := mustRun(t, currentProgram(t), "", nil, append(strings.Fields(command), "--url", node)...)
 			if !strings.Contains(out, want) {
 				t.Errorf("%s does not print %q:\n%s", command, want, out)
 			}
@@ -166,8 +164,8 @@ func TestReleasedNode(t *testing.T) {
 	})
 }
 
-// outputs runs the commands whose output is meant for programs, on the release's recorded database and
-// responses. It returns what they print, by the name of the file in which that is recorded.
+// outputs runs the commands with machine-readable output against the release's recorded database and responses. It
+// returns each output under the name of the file in which it is recorded.
 func (r release) outputs(t *testing.T, program string) map[string]string {
 	t.Helper()
 	const database = " --network " + cluster.Network + " --database sqlite:prices.db"
@@ -200,24 +198,24 @@ func (r release) outputs(t *testing.T, program string) map[string]string {
 	return outputs
 }
 
-// TestOutputs compares today's JSON and CSV output with each release's. Fields may be added, and columns may
-// be appended.
-func TestOutputs(t *testing.T) {
+// The test compares the current JSON and CSV output with each release's. Fields may be added, and columns may be
+// appended.
+func TestOutputKeepsReleasedFieldsAndColumns(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
-		for name, out := range r.outputs(t, todaysProgram(t)) {
-			then := strings.Split(strings.TrimSpace(string(r.read(t, name))), "\n")
-			now := strings.Split(strings.TrimSpace(out), "\n")
-			if len(now) != len(then) {
-				t.Errorf("%s has %d lines, and had %d:\n%s", name, len(now), len(then), out)
+		for name, out := range r.outputs(t, currentProgram(t)) {
+			released := strings.Split(strings.TrimSpace(string(r.read(t, name))), "\n")
+			current := strings.Split(strings.TrimSpace(out), "\n")
+			if len(current) != len(released) {
+				t.Errorf("%s has %d lines, want %d as released:\n%s", name, len(current), len(released), out)
 				continue
 			}
-			for i := range then {
+			for i := range released {
 				if path.Ext(name) == ".csv" {
-					if !strings.HasPrefix(now[i]+",", then[i]+",") {
-						t.Errorf("%s, line %d:\n%s\nwas\n%s", name, i+1, now[i], then[i])
+					if !strings.HasPrefix(current[i]+",", released[i]+",") {
+						t.Errorf("%s, line %d:\n%s\nwant it to start with\n%s", name, i+1, current[i], released[i])
 					}
-				} else if lost := missing("", parse(t, []byte(then[i])), parse(t, []byte(now[i]))); len(lost) > 0 {
+				} else if lost := missing("", parse(t, []byte(released[i])), parse(t, []byte(current[i]))); len(lost) > 0 {
 					t.Errorf("%s, line %d: gone or changed:\n%s", name, i+1, strings.Join(lost, "\n"))
 				}
 			}

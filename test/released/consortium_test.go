@@ -66,7 +66,7 @@ func TestConsortiumKeepsItsFingerprint(t *testing.T) {
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
 		member, fingerprint := r.restoreConsortium(t)
 		for dir, flags := range map[string][]string{member: nil, t.TempDir(): {"--key", filepath.Join(member, "node.key")}} {
-			out := mustRun(t, todaysProgram(t), dir, nil,
+			out := mustRun(t, currentProgram(t), dir, nil,
 				append([]string{"org", "join", filepath.Join(member, "..", "acme")}, flags...)...)
 			if !strings.Contains(out, fingerprint) {
 				t.Errorf("org join printed:\n%s\nwant fingerprint %s", out, fingerprint)
@@ -80,7 +80,7 @@ func TestConsortiumMemberKeepsItsSettings(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
 		member, _ := r.restoreConsortium(t)
-		checkFields(t, r.read(t, "consortium/settings.json"), memberSettings(t, todaysProgram(t), member))
+		checkFields(t, r.read(t, "consortium/settings.json"), memberSettings(t, currentProgram(t), member))
 	})
 }
 
@@ -89,7 +89,7 @@ func TestConsortiumMemberKeepsItsSettings(t *testing.T) {
 func TestConsortiumAcceptsChange(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
-		program := todaysProgram(t)
+		program := currentProgram(t)
 		member, original := r.restoreConsortium(t)
 		newcomer := string(r.read(t, "consortium/newcomer.txt"))
 		proposed := fingerprintIn(t, []byte(mustRun(t, program, member, nil,

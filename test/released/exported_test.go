@@ -23,9 +23,9 @@ const (
 
 var notPublic = regexp.MustCompile(`^(test|docs)/|(^|/)internal(/|$)`)
 
-// TestExportedNames compares the exported names with the checked-in list, so that exporting a name is a
+// TestExportedNamesMatchList compares the exported names with the checked-in list, so that exporting a name is a
 // visible decision. With UPDATE_DOCS=1 it adds new names to the list. It never removes a line.
-func TestExportedNames(t *testing.T) {
+func TestExportedNamesMatchList(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(exportedList)
 	if err != nil {
@@ -47,7 +47,7 @@ func TestExportedNames(t *testing.T) {
 		}
 	} else if added := without(exported, listed); len(added) > 0 {
 		t.Errorf("These exported names are new:\n%s\nOnce released, they can never change, so prefer an internal "+
-			"package. To export them, run:\nUPDATE_DOCS=1 go test -run TestExportedNames ./test/released",
+			"package. To export them, run:\nUPDATE_DOCS=1 go test -run TestExportedNamesMatchList ./test/released",
 			strings.Join(added, "\n"))
 	}
 }

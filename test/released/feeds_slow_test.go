@@ -17,12 +17,11 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// TestFeedsBesideRelease runs a node of 2ebcaa2 with three nodes that have a feeds file. The released node
-// accepts a pair that only the others can price, and its direct price counts toward a quorum with their
-// converted ones.
-func TestFeedsBesideRelease(t *testing.T) {
+// A node of 2ebcaa2 runs with three nodes that have a feeds file. The released node accepts a pair that only the
+// others can price, and its direct price counts toward a quorum with their converted ones.
+func TestReleasedNodeSignsWithFeedsFileNodes(t *testing.T) {
 	t.Parallel()
-	c := newNetwork(t, todaysProgram(t))
+	c := newNetwork(t, currentProgram(t))
 	released := c.Nodes[1]
 	released.Program = release{commit: "2ebcaa2"}.program(t)
 
@@ -68,7 +67,7 @@ pairs:
 		return latest.Price
 	}
 	if nav := awaitPrice("ACME-USD", time.Now()); nav != "104.27" {
-		t.Errorf("ACME-USD is %s", nav)
+		t.Errorf("ACME-USD = %s, want 104.27", nav)
 	}
 	var response struct {
 		Checks []struct{ Name, State, Detail string }
@@ -79,7 +78,7 @@ pairs:
 	}
 	for _, check := range response.Checks {
 		if check.Name == "settings_agree" && check.State != "ok" {
-			t.Errorf("the released node reports %+v", check)
+			t.Errorf("the released node reports %+v, want the state ok", check)
 		}
 	}
 	c.Nodes[4].Stop() // the quorum now needs the released node

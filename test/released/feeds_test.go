@@ -97,7 +97,7 @@ func TestFeedsFileYieldsSamePrices(t *testing.T) {
 		if err := json.Unmarshal(r.read(t, "feeds/prices.json"), &released); err != nil {
 			t.Fatal(err)
 		}
-		prices, detail := feedPrices(t, todaysProgram(t), r.path("feeds"))
+		prices, detail := feedPrices(t, currentProgram(t), r.path("feeds"))
 		for pair, want := range released {
 			if got, listed := prices[pair]; got != want || !listed {
 				t.Errorf("%s has price %q (listed by doctor: %t), want %q", pair, got, listed, want)

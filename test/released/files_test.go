@@ -18,19 +18,19 @@ import (
 )
 
 const (
-	// unstored is how many prices each recorded journal holds that are not in the database.
+	// unstored is the number of prices in each recorded journal that are not in the database.
 	unstored = 7
-	// shelved is how many of these are on the shelf in the journal "shelved". The others wait to be stored.
+	// shelved is how many of those are shelved in the journal "shelved". The rest are pending.
 	shelved = 5
 )
 
-// journals returns the directories with recorded journals, and how many prices wait in each.
+// journals returns the directories with recorded journals, and the number of pending prices in each.
 func (r release) journals() map[string]int {
-	waiting := map[string]int{"stopped": unstored, "killed": unstored}
+	pending := map[string]int{"stopped": unstored, "killed": unstored}
 	if r.datedRoster {
-		waiting["shelved"] = unstored - shelved
+		pending["shelved"] = unstored - shelved
 	}
-	return waiting
+	return pending
 }
 
 // setting returns the value of a setting.
@@ -38,12 +38,12 @@ func setting(t *testing.T, settings []string, name string) string {
 	t.Helper()
 	i := slices.IndexFunc(settings, func(line string) bool { return strings.HasPrefix(line, name+"=") })
 	if i < 0 {
-		t.Fatalf("no setting %s", name)
+		t.Fatalf("want the setting %s in %q", name, settings)
 	}
 	return strings.TrimPrefix(settings[i], name+"=")
 }
 
-// verifier checks rows by the roster and quorum of a node's settings.
+// verifier returns a verifier with the roster and quorum in a node's settings.
 func verifier(t *testing.T, settings []string) *consensus.Verifier {
 	t.Helper()
 	roster := roster(t, settings)
@@ -67,22 +67,22 @@ func roster(t *testing.T, settings []string) (list []signing.Address) {
 	return list
 }
 
-// TestJournals opens the journals of released nodes. No waiting or shelved price is lost.
-func TestJournals(t *testing.T) {
+// No pending or shelved price may be lost when the current code opens a released node's journal.
+func TestReleasedJournalsOpenWithoutLoss(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
-		for name, waiting := range r.journals() {
+		for name, pending := range r.journals() {
 			t.Run(name, func(t *testing.T) {
 				dir := r.copyOf(t, name)
-				for range 2 { // the second time, the file has today's version
-					checkJournal(t, dir, verifier(t, r.nodeSettings(t)), waiting)
+				for range 2 { // the first pass upgrades the file
+					checkJournal(t, dir, verifier(t, r.nodeSettings(t)), pending)
 				}
 			})
 		}
 	})
 }
 
-func checkJournal(t *testing.T, dir string, v *consensus.Verifier, wantWaiting int) {
+func checkJournal(t *testing.T, dir string, v *consensus.Verifier, wantPending int) {
 	log := new(strings.Builder)
 	path := filepath.Join(dir, cluster.Network+".db")
 	journal, err := store.OpenJournal(t.Context(), path, cluster.Network, slog.New(slog.NewTextHandler(log, nil)))
@@ -94,16 +94,17 @@ func checkJournal(t *testing.T, dir string, v *consensus.Verifier, wantWaiting i
 		t.Error(err)
 	}
 	shelf, err := journal.Shelved(t.Context(), 0)
-	if err != nil || len(shelf.Certificates) != unstored-wantWaiting {
-		t.Errorf("%d certificates are shelved, want %d; %v", len(shelf.Certificates), unstored-wantWaiting, err)
+	if err != nil || len(shelf.Certificates) != unstored-wantPending {
+		t.Errorf("%d certificates are shelved, want %d; %v", len(shelf.Certificates), unstored-wantPending, err)
 	}
-	waiting, certificates := 0, shelf.Certificates
+	pending, certificates := 0, shelf.Certificates
 	for _, k := range list {
-		waiting += len(k.Waiting)
+		pending += len(k.Waiting)
 		certificates = append(certificates, k.Certificate)
 	}
-	if waiting != wantWaiting || len(certificates) <= unstored || log.Len() > 0 {
-		t.Errorf("%d of %d prices wait, want %d; log: %s", waiting, len(certificates), wantWaiting, log)
+	if pending != wantPending || len(certificates) <= unstored || log.Len() > 0 {
+		t.Errorf("%d of %d prices are pending, want %d of more than %d, and an empty log: %s",
+			pending, len(certificates), wantPending, unstored, log)
 	}
 	for _, c := range certificates {
 		row := c.Row(cluster.Network, recordedPair)
@@ -115,16 +116,16 @@ func checkJournal(t *testing.T, dir string, v *consensus.Verifier, wantWaiting i
 		t.Error(err)
 	}
 	if left, _ := filepath.Glob(path + "-*"); len(left) > 0 {
-		t.Errorf("files are left beside the closed journal: %q", left)
+		t.Errorf("files next to the closed journal = %q, want none", left)
 	}
 }
 
-// TestPriceFile opens a price store in a file, reads and verifies all rows, and adds one.
-func TestPriceFile(t *testing.T) {
+// The test reads and verifies all rows of a released SQLite database, and inserts another.
+func TestReleasedSQLiteDatabaseStaysUsable(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
-		folder := r.copyOf(t, ".")
-		prices, err := store.Open(t.Context(), "sqlite:"+filepath.Join(folder, "prices.db"))
+		dir := r.copyOf(t, ".")
+		prices, err := store.Open(t.Context(), "sqlite:"+filepath.Join(dir, "prices.db"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -139,7 +140,7 @@ func TestPriceFile(t *testing.T) {
 			want = append(want, row)
 		}
 		if err != nil || !reflect.DeepEqual(page.Rows, want) || page.Junk > 0 {
-			t.Errorf("%d rows and %d that are none, %v; want %d", len(page.Rows), page.Junk, err, len(want))
+			t.Errorf("got %d rows and %d malformed ones (error: %v), want the %d recorded rows", len(page.Rows), page.Junk, err, len(want))
 		}
 		v := verifier(t, r.nodeSettings(t))
 		for i := range page.Rows {
@@ -151,9 +152,9 @@ func TestPriceFile(t *testing.T) {
 			t.Error(err)
 		}
 		last := want[0]
-		last.ID[0]++ // another row, though a false one
+		last.ID[0]++ // a distinct row, which needn't be valid
 		if done, err := prices.Insert(t.Context(), []consensus.Row{last}); err != nil || len(done.New) != 1 {
-			t.Errorf("Insert = %+v, %v", done, err)
+			t.Errorf("Insert = %+v, %v, want one new row", done, err)
 		}
 	})
 }

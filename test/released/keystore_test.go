@@ -16,7 +16,7 @@ func TestKeystoreKeepsAddressAndPeerID(t *testing.T) {
 		if err := os.Chmod(filepath.Join(dir, "keystore.json"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		out := mustRun(t, todaysProgram(t), dir, nil,
+		out := mustRun(t, currentProgram(t), dir, nil,
 			"keygen", "--from", "keystore.json", "--password-file", "password.txt", "--json")
 		checkFields(t, r.read(t, "keystore/identity.json"), []byte(out))
 	})

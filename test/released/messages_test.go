@@ -15,9 +15,9 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// TestMessages gives an engine of today what released nodes sent each other: it takes each kind,
-// and certifies the same prices.
-func TestMessages(t *testing.T) {
+// The test replays the messages that released nodes exchanged. The current engine must accept every kind, and build
+// certificates from them.
+func TestEngineAcceptsReleasedMessages(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, replayMessages)
 }
@@ -43,7 +43,7 @@ func replayMessages(t *testing.T, r release) {
 	}
 	engine := consensus.NewEngine(policy, key)
 	others := members.New(policy, key.Address())
-	taken := map[string]int{}
+	accepted := map[string]int{}
 	certificates := 0
 	for _, m := range list {
 		var err error
@@ -62,10 +62,10 @@ func replayMessages(t *testing.T, r release) {
 			err = receiveFound(engine, m)
 		}
 		if errors.Is(err, consensus.ErrRejected) {
-			t.Errorf("%s: %v", m.Kind, err)
+			t.Errorf("a released message of kind %s was rejected: %v", m.Kind, err)
 		}
 		if err == nil {
-			taken[m.Kind]++
+			accepted[m.Kind]++
 		}
 		step, err := engine.Step(m.Time, false)
 		if err != nil {
@@ -74,13 +74,13 @@ func replayMessages(t *testing.T, r release) {
 		certificates += len(step.Certificates)
 	}
 	if certificates < 2 {
-		t.Errorf("%d certificates", certificates)
+		t.Errorf("got %d certificates, want at least 2", certificates)
 	}
 	for kind, least := range map[string]int{
 		"observations": 8, "reports": 2, "attestations": 2, "heartbeats": 4, "want": 1, "found": 1,
 	} {
-		if taken[kind] < least {
-			t.Errorf("took %d %s, want %d", taken[kind], kind, least)
+		if accepted[kind] < least {
+			t.Errorf("accepted %d %s, want at least %d", accepted[kind], kind, least)
 		}
 	}
 }

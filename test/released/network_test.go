@@ -38,8 +38,8 @@ func newNetwork(t *testing.T, program string) *cluster.Cluster {
 	return c
 }
 
-// waitingRounds returns the rounds whose prices wait in a recorded journal, oldest first.
-func waitingRounds(t *testing.T, r release, name string) (due []consensus.Round) {
+// pendingRounds returns the rounds with pending prices in a recorded journal, oldest first.
+func pendingRounds(t *testing.T, r release, name string) (due []consensus.Round) {
 	t.Helper()
 	path := filepath.Join(r.copyOf(t, name), cluster.Network+".db")
 	journal, err := store.OpenJournal(t.Context(), path, cluster.Network, slog.New(slog.DiscardHandler))
@@ -54,7 +54,7 @@ func waitingRounds(t *testing.T, r release, name string) (due []consensus.Round)
 		}
 	}
 	if err != nil || len(due) != r.journals()[name] {
-		t.Fatalf("%d prices wait, %v", len(due), err)
+		t.Fatalf("%d prices are pending (error: %v), want %d", len(due), err, r.journals()[name])
 	}
 	slices.Sort(due)
 	return due

@@ -21,9 +21,9 @@ import (
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
-// TestDatabase restores each release's database. Today's migration leaves its decimals as they are, today's
-// code uses it with the roles that the release created, and the release can still read it afterwards.
-func TestDatabase(t *testing.T) {
+// The test restores each release's database. The current migration must leave its decimals unchanged, the current
+// code must work with the roles that the release created, and the release must still be able to read it afterwards.
+func TestReleasedPostgresDatabaseStaysUsable(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
 		owner, connection := r.restoreDatabase(t, "postgres.sql")
@@ -44,7 +44,7 @@ func TestPartitionedTableStaysUsable(t *testing.T) {
 		login := strings.Replace(owner, "postgres@", "released_node1:password@", 1)
 		list := []string{"prices", "--all", "--json", "--network", cluster.Network, "--database", login}
 		recorded := r.read(t, "partitioned/prices.jsonl")
-		checkFields(t, recorded, []byte(mustRun(t, todaysProgram(t), "", nil, list...)))
+		checkFields(t, recorded, []byte(mustRun(t, currentProgram(t), "", nil, list...)))
 		useDatabase(t, r, owner, connection) // adds a row to the newest month
 
 		prices, err := store.Open(t.Context(), login)
@@ -109,7 +109,7 @@ func useDatabase(t *testing.T, r release, owner string, connection *pgx.Conn) {
 	}
 	statements, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner})
 	if err != nil || len(statements) > 0 {
-		t.Errorf("a second migration ran %q, %v", statements, err)
+		t.Errorf("a second migration ran %q (error: %v), want no statements", statements, err)
 	}
 	if after := shownPrices(); after != before {
 		t.Errorf("the migration changed the prices from %s to %s", before, after)
@@ -129,11 +129,11 @@ func useDatabase(t *testing.T, r release, owner string, connection *pgx.Conn) {
 	}
 	excess, missing, err := prices.Rights(t.Context())
 	if err != nil || len(excess)+len(missing) > 0 {
-		t.Errorf("the role has too much: %q, lacks %q, %v", excess, missing, err)
+		t.Errorf("the role has excess privileges %q and is missing %q (error: %v), want neither", excess, missing, err)
 	}
 	page, err := prices.List(t.Context(), store.Query{Network: cluster.Network})
 	if err != nil || len(page.Rows) < 4 || page.Junk > 0 {
-		t.Fatalf("%d rows, %d that are none, %v", len(page.Rows), page.Junk, err)
+		t.Fatalf("got %d rows and %d malformed ones (error: %v), want at least 4 and 0", len(page.Rows), page.Junk, err)
 	}
 	v := verifier(t, r.nodeSettings(t))
 	for i := range page.Rows {
@@ -144,7 +144,7 @@ func useDatabase(t *testing.T, r release, owner string, connection *pgx.Conn) {
 	added := slices.Clone(page.Rows[:1])
 	added[0].ID[0]++
 	if done, err := prices.Insert(t.Context(), added); err != nil || len(done.New) != 1 {
-		t.Errorf("Insert = %+v, %v", done, err)
+		t.Errorf("Insert = %+v, %v, want one new row", done, err)
 	}
 	out := mustRun(t, r.program(t), "", nil,
 		"prices", "--json", "--all", "--network", cluster.Network, "--database", address.String())

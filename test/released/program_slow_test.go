@@ -22,37 +22,36 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// nodeOf returns today's program with the settings and folder of a recorded node, and a store in a file. It
-// is alone, and waits as long as nodes do by default.
-func nodeOf(t *testing.T, folder, prices string) *exec.Cmd {
+// nodeCommand returns a command that runs the current program with a recorded node's settings and directory, and a
+// SQLite database. The node has no peers, and uses the default settle period and flush interval.
+func nodeCommand(t *testing.T, dir, prices string) *exec.Cmd {
 	t.Helper()
-	command := exec.CommandContext(context.WithoutCancel(t.Context()), todaysProgram(t))
-	command.Dir = folder
-	command.Env = slices.DeleteFunc(environment(t, folder, "node.env"), func(line string) bool {
+	command := exec.CommandContext(context.WithoutCancel(t.Context()), currentProgram(t))
+	command.Dir = dir
+	command.Env = slices.DeleteFunc(environment(t, dir, "node.env"), func(line string) bool {
 		return strings.HasPrefix(line, "GP_SETTLEPERIOD=") || strings.HasPrefix(line, "GP_FLUSHINTERVAL=")
 	})
-	command.Env = append(command.Env, "HOME="+folder, "GP_DATADIR="+folder, "GP_DATABASEURL=sqlite:"+prices,
+	command.Env = append(command.Env, "HOME="+dir, "GP_DATADIR="+dir, "GP_DATABASEURL=sqlite:"+prices,
 		"GP_APIADDR=127.0.0.1:0", "GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0", "GP_PRICEURL=http://"+closedAddress(t))
 	return command
 }
 
-// TestWaitingPrices starts today's program on the journals of each release. It soon stores each price that
-// waits there, once.
-func TestWaitingPrices(t *testing.T) {
+// The current program starts on each release's journals, and must store every pending price exactly once.
+func TestNodeStoresPendingPricesOfReleasedJournal(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
 		var running sync.WaitGroup
 		for name := range r.journals() {
-			running.Go(func() { t.Run(name, func(t *testing.T) { storeWaitingPrices(t, r, name) }) })
+			running.Go(func() { t.Run(name, func(t *testing.T) { storePendingPrices(t, r, name) }) })
 		}
 		running.Wait()
 	})
 }
 
-func storeWaitingPrices(t *testing.T, r release, name string) {
-	due := waitingRounds(t, r, name)
-	folder, prices := r.copyOf(t, name), filepath.Join(r.copyOf(t, "."), "prices.db")
-	command, log := nodeOf(t, folder, prices), new(strings.Builder)
+func storePendingPrices(t *testing.T, r release, name string) {
+	due := pendingRounds(t, r, name)
+	dir, prices := r.copyOf(t, name), filepath.Join(r.copyOf(t, "."), "prices.db")
+	command, log := nodeCommand(t, dir, prices), new(strings.Builder)
 	command.Stderr = log
 	began := time.Now()
 	if err := command.Start(); err != nil {
@@ -61,7 +60,7 @@ func storeWaitingPrices(t *testing.T, r release, name string) {
 	defer func() {
 		_ = command.Process.Signal(syscall.SIGTERM)
 		if err := command.Wait(); err != nil || t.Failed() {
-			t.Errorf("the node: %v\n%s", err, log)
+			t.Errorf("the node exited with error %v; its log:\n%s", err, log)
 		}
 	}()
 	limit := time.Minute
@@ -75,7 +74,7 @@ func storeWaitingPrices(t *testing.T, r release, name string) {
 	t.Logf("%d prices were stored %v after the start", len(due), time.Since(began).Round(time.Second))
 }
 
-// rowsIn counts the rows of each round in a price file.
+// rowsIn counts the rows of each round in a SQLite database.
 func rowsIn(t *testing.T, path string) map[consensus.Round]int {
 	t.Helper()
 	prices, err := store.Open(t.Context(), "sqlite:"+path)
@@ -94,12 +93,12 @@ func rowsIn(t *testing.T, path string) map[consensus.Round]int {
 	return rows
 }
 
-// TestLaterJournal starts today's program on a journal of a version that is not written yet. It refuses the
-// file with one sentence, and leaves it as it is.
-func TestLaterJournal(t *testing.T) {
+// The journal has a version from the future. The node must exit with an error that names the version, and leave the
+// file unchanged.
+func TestNodeRejectsNewerJournalVersion(t *testing.T) {
 	t.Parallel()
-	folder := releases[len(releases)-1].copyOf(t, "stopped")
-	path := filepath.Join(folder, cluster.Network+".db")
+	dir := releases[len(releases)-1].copyOf(t, "stopped")
+	path := filepath.Join(dir, cluster.Network+".db")
 	db, err := sql.Open("sqlite", path)
 	if err == nil {
 		_, err = db.ExecContext(t.Context(), "PRAGMA user_version = 99")
@@ -108,29 +107,29 @@ func TestLaterJournal(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = db.Close()
-	before := files(t, folder)
-	out, err := nodeOf(t, folder, filepath.Join(t.TempDir(), "prices.db")).CombinedOutput()
+	before := files(t, dir)
+	out, err := nodeCommand(t, dir, filepath.Join(t.TempDir(), "prices.db")).CombinedOutput()
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
 	last := lines[len(lines)-1]
 	if err == nil || !strings.Contains(last, "version") || !strings.Contains(last, "99") {
-		t.Errorf("it ended with %v, and said\n%s", err, out)
+		t.Errorf("the node exited with %v, want an error about version 99 in the last line:\n%s", err, out)
 	}
-	if !maps.EqualFunc(before, files(t, folder), bytes.Equal) {
-		t.Error("the folder has changed")
+	if !maps.EqualFunc(before, files(t, dir), bytes.Equal) {
+		t.Error("the node modified its data directory, want it unchanged")
 	}
 	t.Log(last)
 }
 
-// files returns the content of a folder.
-func files(t *testing.T, folder string) map[string][]byte {
+// files returns the content of each file in a directory.
+func files(t *testing.T, dir string) map[string][]byte {
 	t.Helper()
 	content := map[string][]byte{}
-	entries, err := os.ReadDir(folder)
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, entry := range entries {
-		if content[entry.Name()], err = os.ReadFile(filepath.Join(folder, entry.Name())); err != nil {
+		if content[entry.Name()], err = os.ReadFile(filepath.Join(dir, entry.Name())); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -34,14 +34,14 @@ import (
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
-// TestRecord runs a release's program and records what it writes. Add the release to the table, and run:
+// TestRecordRelease records what a release's program writes. Add the release to the table, and run:
 //
-//	go test -tags record -run TestRecord/COMMIT ./test/released
+//	go test -tags record -run TestRecordRelease/COMMIT ./test/released
 //
 // It adds the files that testdata/COMMIT does not have yet, and never changes a recorded file. The files of
 // a step belong together, so delete them all before you repeat a step that failed. Steps can be run alone:
-// -run TestRecord/COMMIT/commands. The steps "outputs" and "partitioned" need the files of "network".
-func TestRecord(t *testing.T) { //nolint:paralleltest // it counts on rounds of some seconds
+// -run TestRecordRelease/COMMIT/commands. The steps "outputs" and "partitioned" need the files of "network".
+func TestRecordRelease(t *testing.T) { //nolint:paralleltest // it depends on rounds of a few seconds
 	for _, release := range releases { //nolint:paralleltest // as above
 		t.Run(release.commit, func(t *testing.T) {
 			step := func(name string, record func(*recorder)) {
@@ -77,7 +77,7 @@ func (r *recorder) write(name string, data []byte) {
 	if _, err := os.Stat(path); err == nil {
 		return
 	}
-	if temporary := filepath.Join(os.TempDir(), "TestRecord"); bytes.Contains(data, []byte(temporary)) {
+	if temporary := filepath.Join(os.TempDir(), "TestRecordRelease"); bytes.Contains(data, []byte(temporary)) {
 		r.Errorf("%s contains a path of this machine: %s", name, temporary)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -113,20 +113,20 @@ func (r *recorder) copyTree(name, dir string) {
 	}))
 }
 
-// run runs the program with these settings alone.
+// run runs the program with only the given settings.
 func (r *recorder) run(settings []string, arguments ...string) []byte {
 	r.Helper()
 	return []byte(mustRun(r.T, r.program, "", settings, arguments...))
 }
 
-// outputs records what the commands that programs read print for the recorded network.
+// outputs records the machine-readable output of commands for the recorded network.
 func (r *recorder) outputs() {
 	for name, out := range r.release.outputs(r.T, r.program) {
 		r.write(name, []byte(out))
 	}
 }
 
-// commands keeps the help of each command, which has its flags, and the settings.
+// commands records each command's help, which lists its flags, and the default settings.
 func (r *recorder) commands() {
 	listed := regexp.MustCompile(`(?m)^  ([a-z-]+) +[A-Z]`)
 	examples := regexp.MustCompile(`(?m)^Examples:\n(?:(?: .*)?\n)*`) // their lines can look like subcommands
@@ -142,7 +142,7 @@ func (r *recorder) commands() {
 	r.write("settings.json", r.run(nil, "config", "--json"))
 }
 
-// contracts keeps the compiled contracts.
+// contracts records the compiled contracts.
 func (r *recorder) contracts() {
 	for _, name := range []string{"GossipPrice.json", "PriceFeed.json"} {
 		r.write(filepath.Join("contracts", name), []byte(r.source("deploy/contracts/"+name)))
@@ -164,12 +164,12 @@ func (r *recorder) source(path string) string {
 	return string(content)
 }
 
-// organisation keeps a folder of "org new", with the settings that its files stand for.
+// organisation records a directory created by "org new", and the settings that result from its files.
 func (r *recorder) organisation() {
 	parent := r.TempDir()
 	mustRun(r.T, r.program, parent, nil, "org", "new", "released", "--dir", "org")
-	folder := filepath.Join(parent, "org")
-	names, _ := filepath.Glob(filepath.Join(folder, "*"))
+	dir := filepath.Join(parent, "org")
+	names, _ := filepath.Glob(filepath.Join(dir, "*"))
 	for _, name := range names {
 		file := filepath.Base(name)
 		if file == ".roster" { // a directory with a copy of roster.txt
@@ -179,10 +179,10 @@ func (r *recorder) organisation() {
 		if err != nil {
 			r.Fatal(err)
 		}
-		// Hidden files get another name: by one of them git would leave out the whole folder.
+		// Hidden files are renamed, because the .gitignore among them would exclude the whole directory.
 		r.write(filepath.Join("org", strings.Replace("/"+file, "/.", "dot.", 1)), data)
 	}
-	r.write("org-settings.json", r.run(environment(r.T, folder, "network.env", "node1.env"), "config", "--json"))
+	r.write("org-settings.json", r.run(environment(r.T, dir, "network.env", "node1.env"), "config", "--json"))
 	key := filepath.Join(r.TempDir(), "node.key")
 	r.write("key.txt", r.run(nil, "keygen", "--out", key))
 	data, _ := os.ReadFile(key)
@@ -191,7 +191,7 @@ func (r *recorder) organisation() {
 
 const recordedInterval = 5 * time.Second
 
-// network runs four nodes, first with Postgres, then with a file, and last without a store.
+// network runs four nodes: first with Postgres, then with SQLite, and finally with an unreachable database.
 func (r *recorder) network() {
 	c := newNetwork(r.T, r.program)
 	listener := forge.Keys(r, 6)[5]
@@ -203,7 +203,7 @@ func (r *recorder) network() {
 		fmt.Sprint("GP_FETCHPRICEINTERVAL=", recordedInterval))
 	common := slices.Clone(c.Settings)
 	use := func(address string) { c.Settings = append(slices.Clone(common), "GP_DATABASEURL="+address) }
-	waiting := func(p *cluster.Process) (count int) {
+	pending := func(p *cluster.Process) (count int) {
 		body, _ := p.Get("/metrics")
 		if m := regexp.MustCompile(`(?m)^gossip_price_outbox_certificates (\d+)$`).FindStringSubmatch(body); m != nil {
 			_, _ = fmt.Sscan(m[1], &count)
@@ -224,9 +224,9 @@ func (r *recorder) network() {
 	c.StartAll()
 	ends := []func(){c.Nodes[1].Kill, c.Nodes[2].Stop}
 	ended := make([]bool, len(ends))
-	cluster.Eventually(r, 2*time.Minute, "enough prices wait", func() bool {
+	cluster.Eventually(r, 2*time.Minute, "enough prices are pending", func() bool {
 		for i, end := range ends {
-			if !ended[i] && waiting(c.Nodes[i+1]) == unstored {
+			if !ended[i] && pending(c.Nodes[i+1]) == unstored {
 				end()
 				ended[i] = true
 			}
@@ -260,10 +260,10 @@ func (r *recorder) journal(name string, p *cluster.Process, overrides ...string)
 	r.write(filepath.Join(name, "node.env"), []byte(strings.Join(append(settings, overrides...), "\n")+"\n"))
 }
 
-// shelve restarts a node with a dated roster by which its newest certificates lack their quorum, and records
-// the roster and the journal.
+// shelve restarts a node with a dated roster under which its newest certificates have no quorum, and records the
+// roster and the journal.
 func (r *recorder) shelve(c *cluster.Cluster, p *cluster.Process) {
-	due := waitingRounds(r.T, r.release, "stopped")
+	due := pendingRounds(r.T, r.release, "stopped")
 	date := time.Unix(int64(due[len(due)-shelved]), 0).UTC().Format(time.RFC3339)
 	text := fmt.Sprintf("quorum=3\nquorum=4 from=%s\n%s until=%[1]s # node1\n", date, c.Roster[0])
 	for i, member := range c.Roster[1:] {
@@ -286,7 +286,7 @@ func (r *recorder) copy(name, path string) {
 	data, err := os.ReadFile(path)
 	if err == nil {
 		r.write(name, data)
-	} else if !strings.HasSuffix(path, "-wal") { // a node that stopped has none
+	} else if !strings.HasSuffix(path, "-wal") { // a clean shutdown leaves no WAL file
 		r.Fatal(err)
 	}
 }
@@ -307,7 +307,7 @@ func (r *recorder) database() (owner, login string) {
 	return owner, login
 }
 
-// postgres keeps a dump of a database with some rows, and roles for two nodes.
+// postgres records a dump of a database with some rows, and roles for two nodes.
 func (r *recorder) postgres(c *cluster.Cluster, use func(string)) {
 	address, login := r.database()
 	use(login)
@@ -334,11 +334,11 @@ func (r *recorder) dump(address string) []byte {
 	if err != nil {
 		r.Fatal(err)
 	}
-	// Lines for psql alone, so that any client can run the rest.
+	// Remove psql's meta-commands, so that any client can run the dump.
 	return regexp.MustCompile(`(?m)^\\.*\n`).ReplaceAll(out, nil)
 }
 
-// answers keeps what the API answers.
+// answers records the API's responses.
 func (r *recorder) answers(p *cluster.Process) {
 	cluster.Eventually(r, time.Minute, "there are stored prices", func() bool {
 		return strings.Count(string(r.run(p.Environ(), "prices", "--json")), "\n") >= 4
@@ -354,7 +354,7 @@ func (r *recorder) answers(p *cluster.Process) {
 	for name, path := range paths {
 		body, ok := p.Get(path)
 		if !ok {
-			r.Fatalf("%s: %s", path, body)
+			r.Fatalf("GET %s failed: %s", path, body)
 		}
 		if name == "metrics.txt" { // most of the text is about Go and libp2p
 			body = strings.Join(regexp.MustCompile(`(?m)^(# TYPE )?gossip_price_.*\n`).FindAllString(body, -1), "")
@@ -365,12 +365,12 @@ func (r *recorder) answers(p *cluster.Process) {
 	}
 }
 
-// messages takes part in the network as a listener, and keeps what comes.
+// messages joins the network as a listener, and records the messages that it receives.
 func (r *recorder) messages(c *cluster.Cluster, listener signing.Key) {
 	var mu sync.Mutex
 	var list []message
 	counts := map[string]int{}
-	hear := func(kind string) func([]byte) error {
+	capture := func(kind string) func([]byte) error {
 		return func(data []byte) error {
 			mu.Lock()
 			defer mu.Unlock()
@@ -393,7 +393,7 @@ func (r *recorder) messages(c *cluster.Cluster, listener signing.Key) {
 	var topics []gossip.TopicConfig
 	for _, kind := range []string{"observations", "reports", "attestations", "heartbeats"} {
 		topics = append(topics, gossip.TopicConfig{
-			Name: global.Topic(cluster.Network, kind), MaxBytes: 2 << 20, Validate: hear(kind),
+			Name: global.Topic(cluster.Network, kind), MaxBytes: 2 << 20, Validate: capture(kind),
 		})
 	}
 	protocol := global.Topic(cluster.Network, "sync")
@@ -423,7 +423,7 @@ func (r *recorder) messages(c *cluster.Cluster, listener signing.Key) {
 		return counts["observations"] >= 16 && counts["reports"] >= 4 && counts["attestations"] >= 4 &&
 			counts["heartbeats"] >= 4
 	})
-	r.found(ctx, network, protocol, hear)
+	r.found(ctx, network, protocol, capture)
 	cancel()
 	running.Wait()
 	_ = network.Close()
@@ -435,10 +435,10 @@ func (r *recorder) messages(c *cluster.Cluster, listener signing.Key) {
 	r.Log(maps.Clone(counts))
 }
 
-// found asks a node for the last certificates. Nodes ask members, not this listener, so the request is its
-// own.
+// found requests the latest certificates from a node. Nodes send such requests only to members, so the listener
+// records its own.
 func (r *recorder) found(
-	ctx context.Context, network *gossip.Network, protocol string, hear func(kind string) func([]byte) error,
+	ctx context.Context, network *gossip.Network, protocol string, capture func(kind string) func([]byte) error,
 ) {
 	policy := consensus.Policy{Interval: recordedInterval, Pairs: []price.Pair{recordedPair}}
 	until := policy.RoundAt(time.Now())
@@ -450,9 +450,9 @@ func (r *recorder) found(
 	for _, p := range network.Peers() {
 		found, err := network.Request(ctx, p.ID, protocol, want)
 		if err == nil && len(found) > 0 {
-			_ = errors.Join(hear("want")(want), hear("found")(found))
+			_ = errors.Join(capture("want")(want), capture("found")(found))
 			return
 		}
 	}
-	r.Fatal("nobody has certificates")
+	r.Fatal("no peer returned certificates, want at least one")
 }

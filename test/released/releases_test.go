@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// release is a released commit. What its program wrote is in testdata/COMMIT; see TestRecord.
+// release is a released commit. What its program wrote is in testdata/COMMIT; see TestRecordRelease.
 type release struct {
 	commit      string
 	decimals    string // the form of prices in the tables that it creates, as "migrate --decimals" names it
@@ -113,10 +113,10 @@ func (r release) nodeSettings(t *testing.T) []string {
 }
 
 // environment returns the settings of env files, as NAME=VALUE.
-func environment(t *testing.T, folder string, files ...string) (settings []string) {
+func environment(t *testing.T, dir string, files ...string) (settings []string) {
 	t.Helper()
 	for _, name := range files {
-		text, err := os.ReadFile(filepath.Join(folder, name))
+		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -158,8 +158,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// todaysProgram returns the path of the program built from the working tree.
-func todaysProgram(t *testing.T) string {
+// currentProgram returns the path of the program built from the working tree.
+func currentProgram(t *testing.T) string {
 	t.Helper()
 	dependOnSources(t)
 	return build(t, "today", `go build -buildvcs=false -o "$1" ./cmd/gossip-price`)
@@ -222,7 +222,7 @@ func mustRun(t *testing.T, program, dir string, settings []string, arguments ...
 	t.Helper()
 	out, code := run(t, program, dir, settings, arguments...)
 	if code != 0 {
-		t.Fatalf("exit code %d, stdout:\n%s", code, out)
+		t.Fatalf("exit code %d, want 0; stdout:\n%s", code, out)
 	}
 	return out
 }

@@ -16,15 +16,15 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// TestListBesideFile runs two released nodes and two of today. Two have a list of members, and two a roster
-// file that says the same. They sign together, and none warns until the file says something else.
-func TestListBesideFile(t *testing.T) {
+// Two nodes are released and two are current. Two have a list of signers, and two an equivalent roster file. They
+// must sign together, and none may warn until the file changes.
+func TestSignerListMatchesEquivalentRosterFile(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, listBesideFile)
+	forEachRelease(t, mixSignerListAndRosterFile)
 }
 
-func listBesideFile(t *testing.T, r release) {
-	c := newNetwork(t, todaysProgram(t))
+func mixSignerListAndRosterFile(t *testing.T, r release) {
+	c := newNetwork(t, currentProgram(t))
 	c.Settings = append(c.Settings, fmt.Sprint("GP_FETCHPRICEINTERVAL=", interval))
 	file := filepath.Join(t.TempDir(), "roster.txt")
 	writeRoster(t, file, c, 3)
@@ -47,7 +47,7 @@ func listBesideFile(t *testing.T, r release) {
 	for range 20 { // a difference is reported when it has lasted 15 s
 		for _, p := range nodes {
 			if found := disagreements(t, p); len(found) > 0 {
-				t.Fatalf("node %d warns: %q", p.Number, found)
+				t.Fatalf("node %d reports %q, want no disagreement", p.Number, found)
 			}
 		}
 		<-time.After(time.Second)
@@ -58,11 +58,11 @@ func listBesideFile(t *testing.T, r release) {
 		cluster.Eventually(t, 2*time.Minute, fmt.Sprintf("node %d warns of the quorum", p.Number), func() bool {
 			return len(disagreements(t, p)) > 0
 		})
-		t.Logf("node %d, with another quorum in the file: %q", p.Number, disagreements(t, p))
+		t.Logf("node %d, with a different quorum in the file: %q", p.Number, disagreements(t, p))
 	}
 }
 
-// writeRoster writes the members in another order than the list has, and with a past that the list lacks.
+// writeRoster writes a roster file that differs from the signer list only in its order and in expired entries.
 func writeRoster(t *testing.T, file string, c *cluster.Cluster, quorum int) {
 	t.Helper()
 	lines := []string{
@@ -78,11 +78,11 @@ func writeRoster(t *testing.T, file string, c *cluster.Cluster, quorum int) {
 	}
 }
 
-// awaitWholeNetwork waits until a node has a price, and a heartbeat of each member.
+// awaitWholeNetwork waits until a node has a price, and a heartbeat from each member.
 func awaitWholeNetwork(t *testing.T, p *cluster.Process) {
 	t.Helper()
 	isSilent := func(m members.Member) bool { return !m.Alive }
-	goal := fmt.Sprintf("node %d has a price and hears all", p.Number)
+	goal := fmt.Sprintf("node %d has a price and all heartbeats", p.Number)
 	cluster.Eventually(t, 2*time.Minute, goal, func() bool {
 		_, hasPrice := p.Get("/v1/prices/latest")
 		return hasPrice && !slices.ContainsFunc(networkOf(t, p).Members, isSilent)

@@ -19,12 +19,12 @@ import (
 // interval is the length of a round while nodes are upgraded.
 const interval = 10 * time.Second
 
-// TestUpgrade runs two released nodes and two of today in one network and on one database. It upgrades the
-// released nodes one by one, and then rolls all nodes back. No round is lost, and none has two rows.
-func TestUpgrade(t *testing.T) {
+// Two released and two current nodes share a network and a database. The test upgrades the released nodes one by one,
+// and then rolls all nodes back. Every round must have exactly one row.
+func TestRollingUpgradeAndRollbackLoseNoRound(t *testing.T) {
 	t.Parallel()
 	// Build everything first, so that no compiler takes the CPU from running nodes.
-	todaysProgram(t)
+	currentProgram(t)
 	for _, r := range releases {
 		r.program(t)
 	}
@@ -42,7 +42,7 @@ func TestUpgrade(t *testing.T) {
 }
 
 func upgrade(t *testing.T, r release, address string) {
-	old, today := r.program(t), todaysProgram(t)
+	old, today := r.program(t), currentProgram(t)
 	c := newNetwork(t, today)
 	if r.datedRoster {
 		file := filepath.Join(t.TempDir(), "roster.txt")
@@ -64,7 +64,7 @@ func upgrade(t *testing.T, r release, address string) {
 	first := time.Now().Add(interval).Truncate(interval)
 	// Neither version has a quorum alone, so this row proves that they sign together.
 	cluster.Eventually(t, time.Minute, "a round of both versions is stored", func() bool {
-		return len(count(t, address, first, first)) > 0
+		return len(rowsPerRound(t, address, first, first)) > 0
 	})
 
 	restart(t, today, c.Nodes[1], c.Nodes[2], bootstrap)
@@ -72,13 +72,13 @@ func upgrade(t *testing.T, r release, address string) {
 
 	restart(t, old, c.Nodes[1:]...)
 	restart(t, old, bootstrap)
-	migrate(t, today, address, "--decimals", r.decimals) // so late that old nodes alone have had both forms
+	migrate(t, today, address, "--decimals", r.decimals) // only now, so that released nodes have run with both formats
 	migrate(t, old, address)
 
 	last := time.Now().Truncate(interval).Add(interval)
 	rows := make(map[time.Time]int)
 	cluster.Eventually(t, time.Minute, "all rounds are stored", func() bool {
-		rows = count(t, address, first, last)
+		rows = rowsPerRound(t, address, first, last)
 		return len(rows) == int(last.Sub(first)/interval)+1
 	})
 	for _, p := range c.Nodes {
@@ -88,14 +88,14 @@ func upgrade(t *testing.T, r release, address string) {
 			t.Errorf("node %d did not accept the journal of the other version: %s", p.Number, aside)
 		}
 	}
-	rows = count(t, address, first, last)
+	rows = rowsPerRound(t, address, first, last)
 	t.Logf("%d rounds with %d rows", len(rows), sum(rows))
 	if sum(rows) != len(rows) {
-		t.Errorf("rounds with several rows: %v", rows)
+		t.Errorf("rows per round = %v, want one each", rows)
 	}
 }
 
-// migrate runs the command of a program on a store in Postgres. A file needs none.
+// migrate runs a program's migrate command on a Postgres database. SQLite needs no migration.
 func migrate(t *testing.T, program, address string, flags ...string) {
 	t.Helper()
 	if strings.HasPrefix(address, "sqlite:") {
@@ -104,7 +104,7 @@ func migrate(t *testing.T, program, address string, flags ...string) {
 	mustRun(t, program, "", []string{"GP_DATABASEURL=" + address}, append([]string{"migrate"}, flags...)...)
 }
 
-// restart starts one node after the other with a program.
+// restart restarts the nodes one at a time with the given program.
 func restart(t *testing.T, program string, nodes ...*cluster.Process) {
 	t.Helper()
 	for _, p := range nodes {
@@ -112,7 +112,7 @@ func restart(t *testing.T, program string, nodes ...*cluster.Process) {
 		p.Program = program
 		p.Start()
 		awaitReady(t, p)
-		<-time.After(interval) // the others have had a round with it
+		<-time.After(interval) // let it take part in a round
 	}
 }
 
@@ -125,8 +125,8 @@ func awaitReady(t *testing.T, p *cluster.Process) {
 	})
 }
 
-// count returns how many rows each round has.
-func count(t *testing.T, address string, first, last time.Time) map[time.Time]int {
+// rowsPerRound returns the number of rows in each round.
+func rowsPerRound(t *testing.T, address string, first, last time.Time) map[time.Time]int {
 	t.Helper()
 	prices, err := store.Open(t.Context(), address)
 	if err != nil {

@@ -16,36 +16,36 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-const askLatest = `cast call $CONTRACT 'latest(string)(uint256,uint256,uint256)' ETH-USD`
+const callLatest = `cast call $CONTRACT 'latest(string)(uint256,uint256,uint256)' ETH-USD`
 
 // matchesRoster is in the output of 'contract check' only if it finds no difference.
 const matchesRoster = "matches the roster"
 
-// operator follows the page.
+// operator runs the commands of a guide.
 type operator struct {
 	*shell
 	page  *page
-	nodes map[string]func() // stops them
+	nodes map[string]func() // the function that stops each node
 }
 
-// TestOperatorsPage runs every command block in docs/guides/contracts.md, in order.
-func TestOperatorsPage(t *testing.T) {
+// The test runs every command block in docs/guides/contracts.md in order, and the consumer in docs/guides/solidity.md.
+func TestContractGuidesWorkEndToEnd(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	guide := openPage(t, s.read("../../docs/guides/contracts.md"))
 	o := &operator{shell: s, page: guide, nodes: map[string]func(){}}
 	o.startNetwork()
 	o.deploy()
-	o.bringFirstPrice()
+	o.pushFirstPrice()
 	o.readFromSolidity()
-	o.ownTogether()
+	o.transferToMultisig()
 	o.changeRoster()
 	o.revoke()
 }
 
 func (o *operator) freeAddress() string { return fmt.Sprint("127.0.0.1:", cluster.FreePort(o.t)) }
 
-// startNetwork starts a network with short rounds and recorded prices. node4 is the node of this machine.
+// startNetwork starts a network with short rounds and recorded prices. node4 is the operator's own node.
 func (o *operator) startNetwork() {
 	source := o.freeAddress()
 	api := o.freeAddress()
@@ -72,16 +72,16 @@ func (o *operator) deploy() {
 	o.run(o.page.next("contract feed"))
 }
 
-func (o *operator) bringFirstPrice() {
+func (o *operator) pushFirstPrice() {
 	o.await(o.page.next("calldata latest"))
-	answers := strings.Split(o.await(o.page.next("latestRoundData")), "\n")
-	price := strings.Fields(answers[0])[0]
-	answer := strings.Fields(answers[4])[0]
+	lines := strings.Split(o.await(o.page.next("latestRoundData")), "\n")
+	price := strings.Fields(lines[0])[0]
+	answer := strings.Fields(lines[4])[0]
 	if len(price) != len(answer)+10 || !strings.HasPrefix(price, answer) {
-		o.t.Errorf("the contract has %s, the feed %s", price, answer)
+		o.t.Errorf("the contract's price is %s and the feed's is %s, want the same value with 10 fewer decimals", price, answer)
 	}
-	made := o.run("mkdir -p .gossip-price; gossip-price keygen --out .gossip-price/relay.key")
-	o.run("cast rpc anvil_setBalance " + regexp.MustCompile(`0x\w{40}`).FindString(made) + " 0xffffffffffffffff")
+	keygenOutput := o.run("mkdir -p .gossip-price; gossip-price keygen --out .gossip-price/relay.key")
+	o.run("cast rpc anvil_setBalance " + regexp.MustCompile(`0x\w{40}`).FindString(keygenOutput) + " 0xffffffffffffffff")
 	o.start("GP_RELAYHEARTBEAT=1s " + o.page.next("gossip-price relay", "127.0.0.1:9001", o.freeAddress()))
 }
 
@@ -96,7 +96,7 @@ func (o *operator) readFromSolidity() {
 	}
 	// All recorded prices are between $3,000 and $3,999.
 	if usd := o.run(guide.next("solcjs")); !regexp.MustCompile(`(?m)^3\d{21} `).MatchString(usd) {
-		o.t.Errorf("toUsd(1 ether) printed %s", usd)
+		o.t.Errorf("toUsd(1 ether) printed %s, want $3,000 to $3,999 with 18 decimals", usd)
 	}
 	guide.next("oracle.read(") // deploy/contracts compiles it
 	// scripts/foundry.sh runs the remaining blocks: an excerpt from the example's tests, and the commands.
@@ -105,9 +105,9 @@ func (o *operator) readFromSolidity() {
 	guide.next("forge test")
 }
 
-// ownTogether hands the contract to a Safe of three in four, which schedules a change and cancels it. The Safe
-// then returns the contract, because the later sections send their calls with the deployer's key.
-func (o *operator) ownTogether() {
+// transferToMultisig hands the contract to a 3-of-4 Safe, which schedules a change and cancels it. The Safe then
+// returns the contract, because the later sections send their calls with the deployer's key.
+func (o *operator) transferToMultisig() {
 	const members, quorum = 4, 3
 	multisig := o.deploySafe(members, quorum)
 	approve := func(data string) {
@@ -151,7 +151,7 @@ func (o *operator) mustFail(script string) string {
 func (o *operator) changeRoster() {
 	differences, isEqual := o.try(o.page.next("org change", "+48h", "+20s"))
 	if isEqual {
-		o.t.Error("the check passes before schedule is sent")
+		o.t.Error("'contract check' passed before the change was scheduled on chain, want a failure")
 	}
 	o.expect(differences, "missing signer node5")
 	o.start("sh acme/local.sh node5")
@@ -170,17 +170,17 @@ func (o *operator) changeRoster() {
 
 func (o *operator) awaitRoundAfter(date time.Time) {
 	o.t.Helper()
-	round := "$(" + askLatest + " | sed -n '2s/ .*//p')"
+	round := "$(" + callLatest + " | sed -n '2s/ .*//p')"
 	o.await("[ " + round + " -gt " + strconv.FormatInt(date.Unix(), 10) + " ]")
 }
 
 func (o *operator) revoke() {
 	o.expect(o.run(o.page.next("contract revoke")), "1 (success)")
-	refusal, hasPrice := o.try(askLatest)
+	output, hasPrice := o.try(callLatest)
 	if hasPrice {
-		o.t.Errorf("a price is left: %s", refusal)
+		o.t.Errorf("latest() returned %s after the revocation, want it to revert", output)
 	}
-	o.expect(refusal, strings.TrimSpace(o.run("cast sig 'NoPrice(string)'")))
+	o.expect(output, strings.TrimSpace(o.run("cast sig 'NoPrice(string)'")))
 	o.run(`[ -z "$(gossip-price contract check acme --data)" ]`)
 }
 
