@@ -11,6 +11,6 @@ echo '| Case | Nodes | Rounds | Rounds without a price | Messages per round | Ti
 echo '|---|---|---|---|---|---|'
 [ $# != 0 ] || table go test -tags slow -count 1 -timeout 2h -run '^Test[^F]' ./test/faults & # each uses one core
 status=0
-table go test -tags slow -count 1 -timeout 2h -v -run "^TestFaults$/${1:-.}" ./test/faults || status=$?
+table go test -tags slow -count 1 -timeout 2h -v -run "^TestFaultsCostNoRoundItsPrices$/${1:-.}" ./test/faults || status=$?
 wait $!
 exit "$status"

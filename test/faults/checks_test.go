@@ -41,7 +41,7 @@ func gauge(n *simulation.Network, member *simulation.Node, name, label string) f
 			}
 		}
 	}
-	n.T.Fatalf("no metric %s: %v", name, err)
+	n.T.Fatalf("want the metric %s with label %q, got none (error: %v)", name, label, err)
 	return 0
 }
 
@@ -72,7 +72,7 @@ func newQuotes(n *simulation.Network) *quotes {
 	return q
 }
 
-func TestSafetyMargin(t *testing.T) { //nolint:paralleltest // see simulation.Run
+func TestSafetyMarginTracksMemberFaults(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		self, third, fourth := n.Nodes[0], n.Nodes[2].Signer().Short(), n.Nodes[3].Signer().Short()
@@ -120,7 +120,7 @@ func TestSafetyMargin(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 		for range 40 {
 			simulation.Pass(time.Second)
 			if c := checkOf(self, "quorum_reached"); strings.Contains(c.Detail, n.Nodes[1].Signer().Short()) {
-				t.Fatalf("a healthy member is blamed after a restart: %s", c.Detail)
+				t.Fatalf("after a restart, quorum_reached says %q, want no mention of the healthy node 1", c.Detail)
 			}
 		}
 
@@ -159,7 +159,7 @@ func TestMissingSignatureIsNamed(t *testing.T) { //nolint:paralleltest // see si
 	})
 }
 
-func TestKeyOnTwoMachines(t *testing.T) { //nolint:paralleltest // see simulation.Run
+func TestDuplicateKeyWarnsUntilOneNodeStops(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	for _, delay := range []time.Duration{0, 7 * time.Second} { //nolint:paralleltest // as above
 		t.Run(delay.String(), func(t *testing.T) {
 			simulation.Run(t, 4, func(n *simulation.Network) {
@@ -191,7 +191,7 @@ func TestKeyOnTwoMachines(t *testing.T) { //nolint:paralleltest // see simulatio
 }
 
 // A node that signed its heartbeat while it had no peers must not appear to have a slow clock when one connects.
-func TestClockOffsetOfLateConnection(t *testing.T) { //nolint:paralleltest // see simulation.Run
+func TestLateConnectionShowsNoClockOffset(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Links.Near()
 		first := n.Nodes[0]
@@ -213,13 +213,13 @@ func TestClockOffsetOfLateConnection(t *testing.T) { //nolint:paralleltest // se
 			}
 		}
 		if offset == nil {
-			n.T.Error("no heartbeat arrived")
+			n.T.Error("no peer received node 0's heartbeat within 20 s, want at least one")
 		}
 	})
 }
 
-// Each of these setups works, so no check may even warn.
-func TestNoFalseAlarms(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// Each of these setups works, so no check may warn.
+func TestWorkingTopologiesRaiseNoWarning(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	for name, setup := range map[string]func(*simulation.Network){ //nolint:paralleltest // as above
 		"two members behind NAT": func(n *simulation.Network) {
 			n.Links.Cut(func(from, to int) bool { return from >= 2 && to >= 2 })
@@ -248,7 +248,7 @@ func TestNoFalseAlarms(t *testing.T) { //nolint:paralleltest // see simulation.R
 }
 
 // A member whose clock is two seconds behind starts each round after it was signed, but could replace another.
-func TestLaggingMemberCounts(t *testing.T) { //nolint:paralleltest // see simulation.Run
+func TestLaggingMemberCountsTowardMargin(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Nodes[3].Ahead.Store(int64(-2 * time.Second))
@@ -258,8 +258,9 @@ func TestLaggingMemberCounts(t *testing.T) { //nolint:paralleltest // see simula
 	})
 }
 
-// In a quiet market, a restarted node sees no quorum until the next round. That is excused, but only once.
-func TestRestartsInQuietMarket(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// In a quiet market, a restarted node sees no quorum until the next round. The check allows for that once, but
+// further restarts must not extend the allowance.
+func TestRepeatedRestartsDoNotHideLostQuorum(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = 2*time.Minute, 5_000
@@ -298,8 +299,9 @@ func TestAbsentMemberIsNamed(t *testing.T) { //nolint:paralleltest // see simula
 	})
 }
 
-// A start with a clock that is ahead must not excuse the rounds up to that time.
-func TestStartInFutureIsNoExcuse(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// A node gets a grace period after it starts. If its clock was ahead at the time, that period must not last until the
+// recorded start time.
+func TestStartWithFastClockDoesNotHideLostQuorum(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Settings.DeviationThreshold = 5_000
@@ -316,7 +318,7 @@ func TestStartInFutureIsNoExcuse(t *testing.T) { //nolint:paralleltest // see si
 }
 
 // Node 3 is 5% off for one of two pairs, which costs that pair its quorum because node 2 is down.
-func TestOutlierIsFirstToKnow(t *testing.T) { //nolint:paralleltest // see simulation.Run
+func TestOutlierWarnsBeforeItsPeersDo(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		n.Nodes[2].Behaviour = simulation.Dead
@@ -370,7 +372,7 @@ func TestParticipationCountsRoundsWithoutAPrice(t *testing.T) { //nolint:paralle
 }
 
 // An overloaded node observes a pair only in some rounds.
-func TestOutlierOfRotatingPairIsTold(t *testing.T) { //nolint:paralleltest // see simulation.Run
+func TestOutlierWarnsAboutRarelyObservedPair(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		honest := n.Feed
@@ -424,7 +426,7 @@ func TestRestartInQuietRoundBlamesNobody(t *testing.T) { //nolint:paralleltest /
 	})
 }
 
-func TestFaultOnSeveralPairsIsNotPinnedOnOne(t *testing.T) { //nolint:paralleltest // see simulation.Run
+func TestOutlierOnSeveralPairsIsReportedForAll(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		q[3][0].Store(3150)

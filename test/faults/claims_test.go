@@ -44,7 +44,7 @@ func wantRowsWhenStored(n *simulation.Network, length time.Duration) {
 }
 
 // All nodes are honest, but one doesn't have the new pair yet.
-func TestStoredWhilePairsAreChanged(t *testing.T) { //nolint:paralleltest // see simulation.Run
+func TestStoredEventsHaveRowsWhilePairsDiffer(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.FetchPriceInterval = 30 * time.Second
@@ -56,7 +56,7 @@ func TestStoredWhilePairsAreChanged(t *testing.T) { //nolint:paralleltest // see
 }
 
 // A faulty member claims that everything is stored already.
-func TestStoredByOneLiar(t *testing.T) { //nolint:paralleltest // see simulation.Run
+func TestNodeIgnoresFalseClaimOfStoredPrices(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.FetchPriceInterval = 30 * time.Second
@@ -72,13 +72,13 @@ func TestStoredByOneLiar(t *testing.T) { //nolint:paralleltest // see simulation
 		n.NextRound()
 		simulation.Pass(10 * time.Second)
 		if latest, err := n.Nodes[0].Latest(""); err != nil || latest.Stored {
-			t.Errorf("a price that is %d ms old has stored: %t, %v", latest.Age, latest.Stored, err)
+			t.Errorf("a price that is %d ms old has Stored = %t (error: %v), want false", latest.Age, latest.Stored, err)
 		}
 	})
 }
 
 // A non-member's database was restored from a member's dump, so the members claim to be writing to it.
-func TestSeededDatabase(t *testing.T) { //nolint:paralleltest // see simulation.Run
+func TestDatabaseRestoredFromDumpKeepsGettingRows(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.FetchPriceInterval = 30 * time.Second
@@ -91,15 +91,16 @@ func TestSeededDatabase(t *testing.T) { //nolint:paralleltest // see simulation.
 		customer.CopyDatabase()
 		customer.Start()
 		simulation.Pass(3*time.Minute - time.Second)
-		if own, shared := len(customer.Rows()), len(n.Rows()); own < shared-1 || own < 7 { // a window later
-			t.Errorf("the copy has %d rows, and the members' database %d", own, shared)
+		if own, shared := len(customer.Rows()), len(n.Rows()); own < shared-1 || own < 7 { // it may lag by one flush window
+			t.Errorf("the copy has %d rows and the members' database %d, want at least 7 and at most one fewer", own, shared)
 		}
 	})
 }
 
-// A fifth member was removed. Node 2 missed that change, and node 3 claims a roster that nobody has. That
-// outvotes nodes 0 and 1 in a tie, so no node writes. Node 3 also tries to renew the hour of grace.
-func TestGraceEnds(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// A fifth member was removed. Node 2 missed that change, and node 3 claims a roster that nobody has. The resulting
+// tie outvotes nodes 0 and 1, so no node writes. Node 3 also tries to renew the one-hour grace period, which would
+// keep the backlog check from failing.
+func TestRosterGracePeriodCannotBeRenewed(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		before := change{members: 4, quorum: 3}.roster(n, time.Time{}) + "0x00000000000000000000000000000000000000aa"
@@ -110,12 +111,12 @@ func TestGraceEnds(t *testing.T) { //nolint:paralleltest // see simulation.Run
 		n.Nodes[1].CopyRoster(after)
 		n.Nodes[2].CopyRoster(before + "\n")
 		periods := n.Settings.Roster.Periods()
-		right := periods[len(periods)-1].Digest
+		correct := periods[len(periods)-1].Digest
 		n.Nodes[3].Behaviour = simulation.Lying
 		n.Nodes[3].Claims = func(status *wire.Status) {
 			digest := bytes.Repeat([]byte{7}, 32)
 			if since := time.Since(began) - 55*time.Minute; since >= 5*time.Second && since < 10*time.Second {
-				digest = right[:]
+				digest = correct[:]
 			}
 			status.Roster = &wire.RosterSummary{Running: digest, Last: digest}
 			status.Settings["GP_MINIMUMSIGNERCOUNT"] = "4"
@@ -126,7 +127,7 @@ func TestGraceEnds(t *testing.T) { //nolint:paralleltest // see simulation.Run
 			for _, member := range alarmed {
 				wantCheck(n, member, "backlog", health.Failing, "different roster")
 				if member.InRosterGrace() || len(n.Rows()) > 0 {
-					t.Errorf("after %d minutes, node %d: grace %t, %d rows",
+					t.Errorf("after %d minutes, node %d: in grace period = %t with %d rows, want false and 0",
 						minutes, member.Number, member.InRosterGrace(), len(n.Rows()))
 				}
 			}

@@ -1,4 +1,4 @@
-// Package faults_test simulates networks of whole nodes under faults. Each round must get its prices.
+// Package faults_test simulates networks of complete nodes under faults, in virtual time.
 package faults_test
 
 import (
@@ -14,15 +14,15 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-// fault is a line of the table.
+// fault is a scenario, and a row of the table that scripts/simulate.sh prints.
 type fault struct {
 	name   string
 	pairs  int
-	quorum int                                    // 0: two thirds and one
-	others simulation.Behaviour                   // of a third of the nodes, rounded down
-	setup  func(n *simulation.Network)            // before the start
-	during func(n *simulation.Network, round int) // at the start of each round
-	// messages is how many one round may take, by the number of nodes; 0: as many as it takes.
+	quorum int                                    // 0 means more than two thirds
+	others simulation.Behaviour                   // applies to just under a third of the nodes
+	setup  func(n *simulation.Network)            // runs before the nodes start
+	during func(n *simulation.Network, round int) // runs at the start of each round
+	// messages limits the number of messages per round, by network size. Nil means no limit.
 	messages map[int]int
 }
 
@@ -34,20 +34,20 @@ func faults() []fault {
 		{name: "a third dead", others: simulation.Dead},
 		{name: "a third silent after observing", others: simulation.Silent},
 		{name: "a third two-faced", others: simulation.TwoFaced},
-		{name: "each node missing a different pair", pairs: 20, setup: lacking},
+		{name: "each node missing a different pair", pairs: 20, setup: omitOnePairPerNode},
 		{name: "5% of packets lost", setup: func(n *simulation.Network) { n.Links.Lose(0.05) }},
 		{name: "cut in half for 10 s", during: cut(10 * time.Second)},
 		{name: "cut in half for 60 s", during: cut(time.Minute)},
 		{name: "cut in half for 5 min", during: cut(5 * time.Minute)},
 		{name: "all restarted", during: restart},
-		{name: "threshold, a third two-faced", others: simulation.TwoFaced, setup: moving},
-		{name: "threshold, cut in half for 60 s", setup: moving, during: cut(time.Minute)},
-		{name: "threshold, all restarted", setup: moving, during: restart},
+		{name: "threshold, a third two-faced", others: simulation.TwoFaced, setup: useThreshold},
+		{name: "threshold, cut in half for 60 s", setup: useThreshold, during: cut(time.Minute)},
+		{name: "threshold, all restarted", setup: useThreshold, during: restart},
 	}
 }
 
-// moving lets nodes sign only when the price moves, which it does in each round.
-func moving(n *simulation.Network) {
+// useThreshold sets a deviation threshold, and a price that exceeds it in every round.
+func useThreshold(n *simulation.Network) {
 	n.Settings.DeviationThreshold = 5_000
 	n.Feed = func(_ int, round consensus.Round, _ price.Pair) string {
 		minutes := uint64(round) / 60
@@ -55,8 +55,8 @@ func moving(n *simulation.Network) {
 	}
 }
 
-// lacking: node i has no price of pair i.
-func lacking(n *simulation.Network) {
+// omitOnePairPerNode leaves node i without a price for pair i.
+func omitOnePairPerNode(n *simulation.Network) {
 	feed := n.Feed
 	n.Feed = func(node int, round consensus.Round, pair price.Pair) string {
 		if pair == n.Settings.Pairs[node] {
@@ -66,7 +66,8 @@ func lacking(n *simulation.Network) {
 	}
 }
 
-// cut parts nodes with even numbers from the others, at the start of a round or while its messages travel.
+// cut partitions the even-numbered nodes from the others, at the start of a round or while its messages are in
+// flight.
 func cut(length time.Duration) func(*simulation.Network, int) {
 	return func(n *simulation.Network, round int) {
 		simulation.Pass([]time.Duration{0, 100 * time.Millisecond, 250 * time.Millisecond}[round%3])
@@ -76,19 +77,19 @@ func cut(length time.Duration) func(*simulation.Network, int) {
 	}
 }
 
-// restart stops all nodes while the round's messages travel, or a little later.
+// restart restarts all nodes while the round's messages are in flight, or shortly afterward.
 func restart(n *simulation.Network, round int) {
 	simulation.Pass([]time.Duration{200 * time.Millisecond, 10 * time.Second}[round%2])
 	n.StopAll()
 	n.StartAll()
 }
 
-// TestFaults checks that no round of 10 minutes is without its prices, whatever the fault. With -v it prints a table.
-func TestFaults(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// Every 10-minute round must get all its prices, whatever the fault. With -v, the test prints a table of results.
+func TestFaultsCostNoRoundItsPrices(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	for _, f := range faults() { //nolint:paralleltest // as above
 		for _, size := range sizes() {
 			if f.messages != nil && f.messages[size.nodes] == 0 {
-				continue // the next line says the same
+				continue // the case has no message limit for this size
 			}
 			t.Run(fmt.Sprint(strings.ReplaceAll(f.name, " ", "_"), "-", size.nodes), func(t *testing.T) {
 				simulation.Run(t, size.nodes, func(n *simulation.Network) { f.run(n, size.rounds) })
@@ -131,14 +132,14 @@ func (f fault) run(n *simulation.Network, rounds int) {
 		}
 	}
 	simulation.Pass(3 * time.Minute)
-	f.judge(n, first, rounds)
+	f.checkRounds(n, first, rounds)
 }
 
-// judge looks for rounds without their prices, and prints a line of the table.
-func (f fault) judge(n *simulation.Network, first consensus.Round, rounds int) {
+// checkRounds looks for rounds with missing prices, and prints a row of the table.
+func (f fault) checkRounds(n *simulation.Network, first consensus.Round, rounds int) {
 	interval := consensus.Round(n.Settings.FetchPriceInterval / time.Second)
 	empty, missing := 0, 0
-	var took []time.Duration
+	var latencies []time.Duration
 	for round := first; round < first+consensus.Round(rounds)*interval; round += interval {
 		found := map[price.Pair]bool{}
 		quickest := time.Hour
@@ -154,20 +155,20 @@ func (f fault) judge(n *simulation.Network, first consensus.Round, rounds int) {
 		if len(found) == 0 {
 			empty++
 		}
-		took = append(took, quickest)
+		latencies = append(latencies, quickest)
 	}
-	slices.Sort(took)
+	slices.Sort(latencies)
 	messages := "-"
 	if f.during == nil {
-		each := float64(n.Messages.Load()) / float64(rounds)
-		messages = fmt.Sprintf("%.1f", each)
-		if most := f.messages[len(n.Nodes)]; most > 0 && each > float64(most) {
-			n.T.Errorf("%s messages per round, want at most %d", messages, most)
+		perRound := float64(n.Messages.Load()) / float64(rounds)
+		messages = fmt.Sprintf("%.1f", perRound)
+		if limit := f.messages[len(n.Nodes)]; limit > 0 && perRound > float64(limit) {
+			n.T.Errorf("%s messages per round, want at most %d", messages, limit)
 		}
 	}
 	fmt.Fprintf(n.T.Output(), "| %s | %d | %d | %d | %s | %d / %d |\n", f.name, len(n.Nodes), rounds, empty, messages,
-		took[(rounds-1)/2].Milliseconds(), took[(rounds-1)*99/100].Milliseconds())
+		latencies[(rounds-1)/2].Milliseconds(), latencies[(rounds-1)*99/100].Milliseconds())
 	if empty > 0 || missing > 0 {
-		n.T.Errorf("%d of %d rounds have no price, and %d prices are missing", empty, rounds, missing)
+		n.T.Errorf("%d of %d rounds have no price, and %d prices are missing; want 0 and 0", empty, rounds, missing)
 	}
 }

@@ -196,7 +196,7 @@ func TestMemberThatLeavesDuringAHaltSeesItEnd(t *testing.T) { //nolint:parallelt
 			api.setAll(n, state)
 			simulation.Pass(8 * time.Minute)
 			if latest, _ := n.Nodes[3].Latest("ACME-USD"); latest.Halted != (state == "closed") {
-				t.Errorf("the market is %s, but the former member says that halted is %t", state, latest.Halted)
+				t.Errorf("the market is %s, but the former member reports Halted = %t, want the opposite", state, latest.Halted)
 			}
 		}
 	}, func(n *simulation.Network) {

@@ -47,7 +47,7 @@ func TestHealthMatchesOutcome(t *testing.T) { //nolint:paralleltest // see simul
 	}
 	t.Logf("%+v", total)
 	if min(total.notSigned, total.named, total.notStored, total.working, total.workingUnderFault, total.outliers, total.ties) == 0 {
-		t.Errorf("some rule was never put to the test: %+v", total)
+		t.Errorf("samples per rule = %+v, want at least one for each", total)
 	}
 }
 
@@ -63,13 +63,13 @@ type watcher struct {
 	cut        [4][4]bool
 	started    [4]time.Time
 	excused    [4]time.Time // when the node was last in its roster grace period
-	firstStart [4]time.Time // the first one after a signed round
+	firstStart [4]time.Time // the first start after a signed round
 	disturbed  [4]time.Time // when a fault last affected the node
 	blinded    [4]time.Time // when its database or its roster last kept it from seeing valid rows
 	// When the node first had a round's certificate, and when its database first had the row.
 	held, stored [4]map[consensus.Round]time.Time
 	lastSigned   consensus.Round
-	lies         sync.Map                    // the set of lies that the nodes' sources have told
+	falseQuotes  sync.Map                    // the set of false quotes that the nodes' sources have returned
 	unheard      [4]map[consensus.Round]bool // the rounds in which a fault may have kept the node's price from others
 	samples      []sample
 }
@@ -89,7 +89,7 @@ func newWatcher(n *simulation.Network, total *verdicts, withThreshold bool) *wat
 	n.Feed = func(node int, round consensus.Round, pair price.Pair) string {
 		quote := quoted(node, round, pair)
 		if quote != "3000" {
-			w.lies.Store(lie{node, round, pair}, true)
+			w.falseQuotes.Store(falseQuote{node, round, pair}, true)
 		}
 		return quote
 	}
@@ -257,11 +257,11 @@ func (w *watcher) sample(underFault bool) {
 			continue
 		}
 		if time.Now().Unix()%7 == int64(i) { // 7 s visits every phase of a round
-			w.wantOneVerdict(member)
+			w.wantConsistentViews(member)
 		}
 		failing := member.Ready()
 		w.samples = append(w.samples, sample{time.Now(), i, failing, latest(w.blinded[i], w.started[i]), underFault})
-		if member.InRosterGrace() { // see TestGraceEnds for its bound
+		if member.InRosterGrace() { // see TestRosterGracePeriodCannotBeRenewed for its bound
 			w.excused[i] = time.Now()
 		}
 		if time.Since(w.excused[i]) <= checkDelay {
@@ -274,7 +274,8 @@ func (w *watcher) sample(underFault bool) {
 		if readsRows && time.Since(w.lastProgress(member)) > storingBound {
 			w.total.notStored++
 			if !slices.ContainsFunc(failing, func(c health.Check) bool { return c.Name == "backlog" || c.Name == "store" }) {
-				w.T.Fatalf("%v: node %d has stored nothing since %v, but reports %+v", time.Now(), i, w.lastProgress(member), failing)
+				w.T.Fatalf("%v: node %d has stored nothing since %v, but reports %+v; want backlog or store to fail",
+					time.Now(), i, w.lastProgress(member), failing)
 			}
 		}
 	}
@@ -285,7 +286,8 @@ func (w *watcher) wantSigningAlarm(member *simulation.Node, failing []health.Che
 	w.total.notSigned++
 	i := slices.IndexFunc(failing, func(c health.Check) bool { return c.Name == "quorum_reached" })
 	if i < 0 {
-		w.T.Fatalf("%v: no price is being signed, but node %d reports %+v", time.Now(), member.Number, failing)
+		w.T.Fatalf("%v: no price is being signed, but node %d reports %+v; want quorum_reached to fail",
+			time.Now(), member.Number, failing)
 	}
 	if time.Since(w.started[member.Number]) < 3*healthRound { // it hasn't seen a whole attempt yet
 		return
@@ -297,7 +299,7 @@ func (w *watcher) wantSigningAlarm(member *simulation.Node, failing []health.Che
 	blamed := func(other *simulation.Node) bool { return slices.Contains(named, other.Signer().Short()) }
 	blamesFaulty := slices.ContainsFunc(w.Nodes, func(other *simulation.Node) bool { return blamed(other) && isFaulty(other) })
 	if len(named) == 0 || !blamesFaulty && !isFaulty(member) {
-		w.T.Fatalf("%v: node %d doesn't name the cause: %s", time.Now(), member.Number, detail)
+		w.T.Fatalf("%v: node %d reports %q, want it to name a faulty member", time.Now(), member.Number, detail)
 	}
 }
 
@@ -350,7 +352,7 @@ func (w *watcher) wantReadyWhileWorking() {
 			w.total.workingUnderFault++
 		}
 		if len(s.failing) > 0 {
-			w.T.Fatalf("%v: node %d works, but reports %+v", s.at, s.node, s.failing)
+			w.T.Fatalf("%v: node %d works, but reports %+v; want no failing check", s.at, s.node, s.failing)
 		}
 	}
 }

@@ -52,8 +52,8 @@ func wantStoredAndExplained(n *simulation.Network, member *simulation.Node, want
 	}
 }
 
-// TestCatchUpAcrossIntervalChanges has one member offline across the changes, and another that loses its data
-// afterward. Each has its own database, so it can only store what it has fetched.
+// One member is offline during the changes, and another loses its data afterward. Each has its own database, so it
+// can only store what it has fetched.
 func TestCatchUpAcrossIntervalChanges(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	for _, intervals := range [][]time.Duration{ //nolint:paralleltest // as above
 		{20 * time.Second, 10 * time.Minute}, // the last short rounds begin after the current long one
@@ -90,9 +90,9 @@ func TestCatchUpAcrossIntervalChanges(t *testing.T) { //nolint:paralleltest // s
 	}
 }
 
-// TestCatchUpInSeveralRequests: rounds of 599 s and 600 s need a bit for every second. With 200 pairs, one request
-// then covers only 42 minutes.
-func TestCatchUpInSeveralRequests(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// A catch-up request for rounds of 599 s and 600 s needs a bit for every second. With 200 pairs, one request then
+// covers only 42 minutes.
+func TestCatchUpSpansSeveralRequests(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.SetPairs(200)

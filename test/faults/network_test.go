@@ -12,15 +12,15 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-// TestStatements: a flush window costs one SELECT per node and a single INSERT.
-func TestStatements(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	for _, nodes := range sharing() { //nolint:paralleltest // as above
+// The nodes share a database, and only one of them writes each batch.
+func TestEachFlushCostsOneInsertAndOneSelectPerNode(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	for _, nodes := range sharedDatabaseSizes() { //nolint:paralleltest // as above
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			simulation.Run(t, nodes, func(n *simulation.Network) {
 				n.Log = slog.LevelError
 				n.Settings.MinimumSignerCount, n.Settings.FetchPriceInterval = 3, 30*time.Second
 				n.StartAll()
-				simulation.Pass(89 * time.Second) // all have heard of each other
+				simulation.Pass(89 * time.Second) // let the nodes exchange heartbeats
 				for range 4 {
 					before := n.Statements.Load()
 					simulation.Pass(n.Settings.FlushInterval)
@@ -29,15 +29,15 @@ func TestStatements(t *testing.T) { //nolint:paralleltest // see simulation.Run
 					}
 				}
 				if len(n.Rows()) < 3 {
-					t.Errorf("%d rows after three minutes", len(n.Rows()))
+					t.Errorf("%d rows after three minutes, want at least 3", len(n.Rows()))
 				}
 			})
 		})
 	}
 }
 
-// TestRandomFaults draws faults and lets them overlap. The audit at the end finds what was lost, doubled or false.
-func TestRandomFaults(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// The faults overlap. The audit at the end of simulation.Run finds lost, duplicate and invalid rows.
+func TestRandomFaultsLoseNoSignedPrice(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	for seed := range seeds() { //nolint:paralleltest // as above
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			simulation.Run(t, 5, func(n *simulation.Network) {
@@ -50,7 +50,7 @@ func TestRandomFaults(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 				}
 				n.StartAll()
 				for range 12 {
-					disturb(n, random)
+					toggleRandomFault(n, random)
 					simulation.Pass(time.Duration(random.IntN(40_000)) * time.Millisecond)
 				}
 			})
@@ -58,30 +58,31 @@ func TestRandomFaults(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 	}
 }
 
-// disturb begins or ends one fault.
-func disturb(n *simulation.Network, random *rand.Rand) {
-	one := n.Nodes[random.IntN(len(n.Nodes)-1)]
+// toggleRandomFault starts or ends one fault.
+func toggleRandomFault(n *simulation.Network, random *rand.Rand) {
+	target := n.Nodes[random.IntN(len(n.Nodes)-1)]
 	switch random.IntN(8) {
 	case 0:
 		n.Links.Lose(0.2 * random.Float64())
 	case 1:
 		n.Links.Lose(0)
 	case 2:
-		n.Links.Cut(func(from, to int) bool { return from == one.Number || to == one.Number })
+		n.Links.Cut(func(from, to int) bool { return from == target.Number || to == target.Number })
 	case 3:
 		n.Links.Cut(func(from, to int) bool { return from < 2 != (to < 2) })
 	case 4, 5:
 		n.Links.Cut(nil)
 		n.StartAll()
 	case 6:
-		one.Stop()
+		target.Stop()
 	case 7:
-		one.Ahead.Store(int64(time.Duration(random.IntN(20)-10) * time.Second))
+		target.Ahead.Store(int64(time.Duration(random.IntN(20)-10) * time.Second))
 	}
 }
 
-// TestLyingSources: a price that fewer than a quorum see is never stored, however many pairs are right.
-func TestLyingSources(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// One node has a wrong price for one pair, and two nodes for another. The first pair is still stored with the right
+// price. The second has no quorum, and must not hold up the others.
+func TestPriceWithoutQuorumIsNeverStored(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.SetPairs(3)
 		feed := n.Feed
@@ -95,18 +96,18 @@ func TestLyingSources(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 		simulation.Pass(3 * time.Minute)
 		for _, r := range n.Rows() {
 			if r.Pair == "P002-USD" || r.Price.String() == "4000.5" {
-				t.Errorf("%s is stored at %s", r.Pair, r.Price)
+				t.Errorf("%s is stored at %s, want no row for P002-USD and none at 4000.5", r.Pair, r.Price)
 			}
 		}
 		if rows := len(n.Rows()); rows != 2 {
-			t.Errorf("%d rows, want those of two pairs", rows)
+			t.Errorf("got %d rows, want 2, one for each pair that has a quorum", rows)
 		}
 	})
 }
 
-// TestHalves: two halves, each a quorum, are cut from each other in every round, but not from the database.
-// The audit fails if a round has two rows.
-func TestHalves(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// In every round, the network splits into two halves that each have a quorum and can reach the database. The audit
+// fails if a round has two rows.
+func TestSplitQuorumsStoreOneRowPerRound(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.MinimumSignerCount = 2
@@ -120,7 +121,7 @@ func TestHalves(t *testing.T) { //nolint:paralleltest // see simulation.Run
 			n.Links.Cut(nil)
 		}
 		if rows := len(n.Rows()); rows != 8 {
-			t.Errorf("%d rows for 8 rounds", rows)
+			t.Errorf("got %d rows, want one for each of 8 rounds", rows)
 		}
 	})
 }

@@ -15,7 +15,7 @@ import (
 
 const (
 	manyPairs = 100
-	// heavy is the time for each of manyPairs that makes a node busy, though it keeps up.
+	// heavy is a processing time per price that keeps a node with manyPairs busy, but not overloaded.
 	heavy = int64(1300 * time.Microsecond)
 )
 
@@ -25,14 +25,14 @@ func setPerPrice(n *simulation.Network, perPrice int64) {
 	}
 }
 
-// startLargeRounds starts a near network with many pairs.
+// startLargeRounds starts a low-latency network with many pairs.
 func startLargeRounds(n *simulation.Network) {
 	n.SetPairs(manyPairs)
 	n.Links.Near()
 	startQuickRounds(n)
 }
 
-// certifiedIn returns the pairs that the first node has a certificate for in some rounds.
+// certifiedIn returns the pairs for which the first node has a certificate in the given rounds.
 func certifiedIn(n *simulation.Network, first consensus.Round, rounds int) map[price.Pair]bool {
 	pairs := map[price.Pair]bool{}
 	for round := first; round < first+consensus.Round(rounds); round++ {
@@ -45,7 +45,7 @@ func certifiedIn(n *simulation.Network, first consensus.Round, rounds int) map[p
 	return pairs
 }
 
-// passRounds lets rounds go by, and returns the first of them.
+// passRounds waits for a number of rounds, and returns the first of them.
 func passRounds(n *simulation.Network, rounds int) consensus.Round {
 	first := n.NextRound()
 	for range rounds {
@@ -63,8 +63,9 @@ func speedCheck(node *simulation.Node) (speed health.Check) {
 	return speed
 }
 
-// TestTooSlow: machines that need two rounds for all pairs give each pair in turn, say so, and recover.
-func TestTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// The nodes need two rounds to process all pairs. They must price the pairs in rotation, warn in the speed check, and
+// recover when the load drops.
+func TestOverloadedNodesRotatePairsAndRecover(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		startLargeRounds(n)
 		for i, node := range n.Nodes {
@@ -79,8 +80,8 @@ func TestTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
 				priced++
 			}
 		}
-		if priced < rounds*2/3 { // each try of a larger part may cost a round
-			t.Errorf("%d of %d rounds have prices", priced, rounds)
+		if priced < rounds*2/3 { // each attempt at a larger batch may cost a round
+			t.Errorf("%d of %d rounds have prices, want at least %d", priced, rounds, rounds*2/3)
 		}
 		for round := first; round <= first+rounds-turn; round++ {
 			if pairs := len(certifiedIn(n, round, turn)); pairs < manyPairs {
@@ -89,21 +90,21 @@ func TestTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
 		}
 		for _, node := range n.Nodes {
 			if c := speedCheck(node); c.State != health.Warning || !strings.Contains(c.Detail, "too slow") {
-				t.Errorf("node %d says %+v", node.Number, c)
+				t.Errorf("node %d: speed check = %+v, want a warning that it is too slow", node.Number, c)
 			}
 			node.PerPrice.Store(0)
 		}
 
 		passRounds(n, 8)
-		wantWholeRounds(n, 6)
+		wantCompleteRounds(n, 6)
 		wantSpeedOK(n)
 	})
 }
 
-// TestNotTooSlow: other reasons for late rounds cost no further prices, and don't blame the machine.
-func TestNotTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// Rounds that are late for other reasons must not make a node drop pairs, or warn that it is too slow.
+func TestOtherDelaysAreNotTreatedAsOverload(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	const tooSlow = int64(20 * time.Millisecond)
-	for name, trouble := range map[string]func(n *simulation.Network){ //nolint:paralleltest // as above
+	for name, inject := range map[string]func(n *simulation.Network){ //nolint:paralleltest // as above
 		"another node is too slow": func(n *simulation.Network) {
 			n.Nodes[3].PerPrice.Store(tooSlow)
 		},
@@ -121,7 +122,7 @@ func TestNotTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
 			n.Nodes[1].PerPrice.Store(heavy)
 			passRounds(n, 2)
 		},
-		"the quorum was away": func(n *simulation.Network) {
+		"the quorum was offline": func(n *simulation.Network) {
 			setPerPrice(n, heavy)
 			n.Nodes[2].Stop()
 			n.Nodes[3].Stop()
@@ -131,7 +132,7 @@ func TestNotTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
 			n.StartAll()
 			passRounds(n, 4)
 		},
-		"a cut": func(n *simulation.Network) {
+		"a partition": func(n *simulation.Network) {
 			n.Links.Cut(func(from, to int) bool { return from%2 != to%2 })
 			simulation.Pass(3 * time.Second)
 			n.Links.Cut(nil)
@@ -149,16 +150,16 @@ func TestNotTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
 		t.Run(name, func(t *testing.T) {
 			simulation.Run(t, 4, func(n *simulation.Network) {
 				startLargeRounds(n)
-				trouble(n)
-				wantWholeRounds(n, 8)
+				inject(n)
+				wantCompleteRounds(n, 8)
 				wantSpeedOK(n)
 			})
 		})
 	}
 }
 
-// TestBusyWithLiar: a proposer that splits the signatures between two reports does not cost the round.
-func TestBusyWithLiar(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// A proposer that splits the signatures between two reports must not cost the round.
+func TestBusyNodesSurviveEquivocatingProposer(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 7, func(n *simulation.Network) {
 		n.Nodes[6].Behaviour = simulation.TwoFaced
 		n.QuickSources = true
@@ -169,14 +170,14 @@ func TestBusyWithLiar(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 		first := passRounds(n, rounds)
 		for round := first; round < first+rounds; round++ {
 			if !anyCertificate(n, round) {
-				t.Errorf("round %d has no price", round)
+				t.Errorf("round %d has no certificate, want one", round)
 			}
 		}
 	})
 }
 
-// TestBusyWithLostConnection: busy nodes send no copies, but one that lacks a certificate asks for it.
-func TestBusyWithLostConnection(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// Busy nodes forward no messages, so a node with a broken connection must request the certificates that it missed.
+func TestBusyNodeFetchesMissedCertificate(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.QuickSources = true
 		n.Links.Near()
@@ -191,11 +192,11 @@ func TestBusyWithLostConnection(t *testing.T) { //nolint:paralleltest // see sim
 func wantSpeedOK(n *simulation.Network) {
 	n.T.Helper()
 	if c := speedCheck(n.Nodes[0]); c.State != health.OK {
-		n.T.Errorf("a node says %+v", c)
+		n.T.Errorf("node 0: speed check = %+v, want ok", c)
 	}
 }
 
-func wantWholeRounds(n *simulation.Network, rounds int) {
+func wantCompleteRounds(n *simulation.Network, rounds int) {
 	n.T.Helper()
 	for range rounds {
 		round := consensus.Round(time.Now().Unix())

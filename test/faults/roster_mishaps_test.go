@@ -16,12 +16,13 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-// These tests show changes of the roster that do not go by the book.
+// These tests cover roster changes that go wrong, or happen under unusual conditions.
 
 func raisedQuorum() change { return changes()[3] }
 
-// A node that joined today answers for yesterday as the others do, though a member has left since.
-func TestRosterNewcomerKnowsThePast(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// A node that joined today must serve yesterday's prices like the others, although one of their signers has left
+// since.
+func TestNewMemberServesPricesSignedByFormerMember(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		c := replacement()
 		c.start(n)
@@ -30,7 +31,7 @@ func TestRosterNewcomerKnowsThePast(t *testing.T) { //nolint:paralleltest // see
 		n.StopAll()
 		yesterday := n.Rows()
 		if len(yesterday) < 10*len(n.Settings.Pairs) {
-			n.T.Fatalf("only %d rows", len(yesterday))
+			n.T.Fatalf("got %d rows, want at least %d", len(yesterday), 10*len(n.Settings.Pairs))
 		}
 		simulation.Pass(23 * time.Hour)
 
@@ -45,7 +46,8 @@ func TestRosterNewcomerKnowsThePast(t *testing.T) { //nolint:paralleltest // see
 			for _, want := range yesterday {
 				got, err := node.PriceAt(n.T.Context(), want.Pair, want.RoundTime.Add(time.Second))
 				if err != nil || got.ID != want.ID {
-					n.T.Fatalf("node %d at %v: the row of %v, %v", node.Number, want.RoundTime, got.RoundTime, err)
+					n.T.Fatalf("node %d at %v: got row %s of %v (error: %v), want row %s",
+						node.Number, want.RoundTime, got.ID, got.RoundTime, err, want.ID)
 				}
 			}
 		}
@@ -53,8 +55,9 @@ func TestRosterNewcomerKnowsThePast(t *testing.T) { //nolint:paralleltest // see
 	})
 }
 
-// The thief of a key goes on by the old roster. Nothing of that key counts from the next round on.
-func TestRosterStolenKey(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// The thief keeps running a node with the old roster. From the next round on, the stolen key's observations and
+// signatures must not count.
+func TestRemovedKeyStopsCountingInNextRound(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		c := change{members: 4, quorum: 3, after: 3, leaves: true}
 		c.start(n)
@@ -70,15 +73,17 @@ func TestRosterStolenKey(t *testing.T) { //nolint:paralleltest // see simulation
 		for _, row := range n.Rows() {
 			byThief := func(a consensus.Attestation) bool { return a.Signer == thief.Signer() }
 			if row.Round() > last && (row.Observers > 3 || slices.ContainsFunc(row.SignData, byThief)) {
-				n.T.Errorf("the stolen key counts in the round of %v", row.RoundTime)
+				n.T.Errorf("the row of %v has %d observers and signatures %v, want none from the stolen key",
+					row.RoundTime, row.Observers, row.SignData)
 			}
 		}
-		wantShutOut(n, thief)
+		wantDisconnected(n, thief)
 	})
 }
 
-// A late node that starts again has not heard yet that it is late. The audit finds its rows.
-func TestRosterLateNodeRestarts(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// After each restart, a node with an outdated roster doesn't yet know that it is outdated. The audit would find any
+// invalid rows that it writes.
+func TestRestartsWithStaleRosterStoreNoInvalidRows(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		c := raisedQuorum()
 		c.start(n)
@@ -96,20 +101,22 @@ func TestRosterLateNodeRestarts(t *testing.T) { //nolint:paralleltest // see sim
 	})
 }
 
-// The member that leaves is the late one. It loses all peers, and still knows why.
-func TestRosterLateNodeLeaves(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// The removed member never gets the new roster. It loses all its peers, and must still report the roster as the
+// cause.
+func TestRemovedMemberWithStaleRosterKeepsWarning(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		c := replacement()
 		c.start(n)
 		late := n.Nodes[3]
 		c.announce(n, late)
 		wantAlarms(n, n.Nodes, 2*time.Minute, "roster", late)
-		wantAlarms(n, n.Nodes, 10*time.Second, "roster", late) // its last heartbeats of the others are old
+		wantAlarms(n, n.Nodes, 10*time.Second, "roster", late) // by now, the last heartbeats that it received are old
 	})
 }
 
-// A node with a plain list works beside nodes whose file says the same. After a change it is a late node.
-func TestRosterBesidePlainList(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// A node with a plain signer list works with nodes that have an equivalent roster file. After a change, its roster is
+// outdated until it gets the file.
+func TestSignerListWorksUntilRosterChanges(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		c := raisedQuorum()
 		n.Settings.MinimumSignerCount = c.quorum
@@ -127,8 +134,9 @@ func TestRosterBesidePlainList(t *testing.T) { //nolint:paralleltest // see simu
 	})
 }
 
-// All nodes get the file after they have signed the round, but before they store it. They sign it again.
-func TestRosterComesInTheRound(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// All nodes get the new roster after they have signed the round, but before they store it. They must sign it again
+// with the new quorum.
+func TestRosterChangeMidRoundSignsRoundAgain(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		c := raisedQuorum()
 		n.Log = slog.LevelWarn
@@ -142,20 +150,22 @@ func TestRosterComesInTheRound(t *testing.T) { //nolint:paralleltest // see simu
 		copyToAll(n, file)
 		simulation.Pass(12 * time.Second)
 		if latest, err := n.Nodes[0].Latest(""); err != nil || latest.Proof.Round() >= round {
-			n.T.Errorf("the latest price is that of %v, with %d signers: %v", latest.RoundTime, latest.Signers, err)
+			n.T.Errorf("the latest price is from %v, with %d signers (error: %v), want one from before %v",
+				latest.RoundTime, latest.Signers, err, round.Start())
 		}
 		wantAllRounds(n, round)
 	})
 }
 
-// All nodes get the roster of another network while prices wait, and restart. The right file saves them.
-func TestRosterWrongFile(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// All nodes get another network's roster while prices are pending, and then restart. Once the correct file is back,
+// those prices must be stored.
+func TestPendingPricesSurviveWrongRosterFile(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.FetchPriceInterval = 3 * time.Second
 		n.Settings.SettlePeriod = 4 * time.Minute
-		right := change{members: 4, quorum: 3}.roster(n, time.Time{})
-		copyToAll(n, right)
+		correct := change{members: 4, quorum: 3}.roster(n, time.Time{})
+		copyToAll(n, correct)
 		n.StartAll()
 		simulation.Pass(2 * time.Minute)
 
@@ -164,18 +174,18 @@ func TestRosterWrongFile(t *testing.T) { //nolint:paralleltest // see simulation
 		n.StopAll()
 		n.StartAll()
 		if _, err := n.Nodes[0].Latest(""); err == nil || len(n.Rows()) > 0 {
-			n.T.Errorf("prices count against the roster: %d rows, %v", len(n.Rows()), err)
+			n.T.Errorf("with the wrong roster, got %d rows and the error %v from Latest, want no rows and an error", len(n.Rows()), err)
 		}
-		copyToAll(n, right)
+		copyToAll(n, correct)
 		simulation.Pass(time.Minute)
 		if rows := len(n.Rows()); rows < 39 { // the audit checks each of them
-			n.T.Errorf("%d rows of 40 rounds", rows)
+			n.T.Errorf("got %d rows for 40 rounds, want at least 39", rows)
 		}
 	})
 }
 
-// A broken file changes nothing but one warning.
-func TestRosterBrokenFile(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// A malformed file must cause a warning that names the line, and have no other effect.
+func TestMalformedRosterFileOnlyWarns(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		c := change{members: 4, quorum: 3}
 		c.start(n)
@@ -186,7 +196,7 @@ func TestRosterBrokenFile(t *testing.T) { //nolint:paralleltest // see simulatio
 			return check.Name == "roster" && check.State == health.Warning && strings.Contains(check.Detail, "line 2")
 		}
 		if !slices.ContainsFunc(n.Nodes[0].Checks(), warns) {
-			n.T.Error("no warning names the line")
+			n.T.Errorf("roster check = %+v, want a warning about line 2", checkOf(n.Nodes[0], "roster"))
 		}
 		copyToAll(n, c.roster(n, time.Time{}))
 		simulation.Pass(20 * time.Second)

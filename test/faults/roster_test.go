@@ -14,12 +14,12 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-// change is a change of the roster. Nodes are named by their numbers.
+// change describes a roster change. Nodes are identified by their numbers.
 type change struct {
 	name          string
-	members       int // before it: nodes 0 and on
+	members       int // the number of members before the change, starting with node 0
 	quorum, after int
-	joins, leaves bool // the node after the members joins; the last member leaves
+	joins, leaves bool // whether the next node joins, and whether the last member leaves
 }
 
 func changes() []change {
@@ -32,7 +32,7 @@ func changes() []change {
 	}
 }
 
-// roster returns the file with the change at a time, or without the change if the time is zero.
+// roster returns the roster file with the change at the given time, or without the change if the time is zero.
 func (c change) roster(n *simulation.Network, at time.Time) string {
 	lines := []string{fmt.Sprint("quorum=", c.quorum)}
 	for _, member := range n.Nodes[:c.members] {
@@ -51,8 +51,8 @@ func (c change) roster(n *simulation.Network, at time.Time) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-// start runs the network as it is before the change, until all have heard of each other. Rows are written
-// sooner than a heartbeat comes, which is the hard case.
+// start runs the network with the original roster until all nodes have exchanged heartbeats. Rows are written more
+// often than heartbeats are sent, which is the hard case. The nodes in withList get a signer list instead of a file.
 func (c change) start(n *simulation.Network, withList ...*simulation.Node) {
 	n.Log = slog.LevelWarn
 	n.Discovery = true
@@ -71,8 +71,8 @@ func (c change) start(n *simulation.Network, withList ...*simulation.Node) {
 	simulation.Pass(time.Minute)
 }
 
-// announce gives all nodes but some the file with the change, and starts the node that joins. The date lies
-// within a round.
+// announce gives the changed roster to all nodes except the given ones, and starts the joining node. The change's
+// date falls in the middle of a round.
 func (c change) announce(n *simulation.Network, except ...*simulation.Node) (file string) {
 	file = c.roster(n, time.Now().Add(70*time.Second))
 	n.SetRoster(file)
@@ -89,11 +89,11 @@ func (c change) announce(n *simulation.Network, except ...*simulation.Node) (fil
 	return file
 }
 
-// TestRosterChange: no round is lost, and nothing alarms but the fault. The audit finds second rows, and rows
-// that fail by the one file.
-func TestRosterChange(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// No round may be lost, and the only warnings must be about the injected fault. The audit finds duplicate rows, and
+// rows that are invalid under the final roster.
+func TestRosterChangeLosesNoRound(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	faults := map[string]func(*simulation.Network, change){
-		"all well": changeAllWell,
+		"no fault": changeWithoutFault,
 		"one down": changeWithOneDown,
 		"one late": changeWithOneLate,
 	}
@@ -111,25 +111,25 @@ func TestRosterChange(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 	}
 }
 
-func changeAllWell(n *simulation.Network, c change) {
+func changeWithoutFault(n *simulation.Network, c change) {
 	c.announce(n)
 	wantUninformed(n, nil, nil)
 	wantAlarms(n, n.Nodes, 3*time.Minute, "", nil)
 	if c.leaves {
-		wantShutOut(n, n.Nodes[c.members-1])
+		wantDisconnected(n, n.Nodes[c.members-1])
 	}
 }
 
-// wantShutOut checks that no node lets a former member in, though it goes on dialling. It asks the others: to
-// the dialler, a refused connection seems open until the refusal arrives.
-func wantShutOut(n *simulation.Network, former *simulation.Node) {
+// wantDisconnected checks that no node accepts a former member, although it keeps dialing. It looks at the other
+// nodes, because a rejected connection appears open to the dialer until the rejection arrives.
+func wantDisconnected(n *simulation.Network, former *simulation.Node) {
 	n.T.Helper()
 	const step = 20 * time.Millisecond
 	for range time.Minute / step {
 		simulation.Pass(step)
 		for _, node := range n.Nodes {
 			if slices.Contains(node.Host().Network().Peers(), former.Host().ID()) {
-				n.T.Fatalf("node %d is connected to the former member", node.Number)
+				n.T.Fatalf("node %d is connected to the former member, want it rejected", node.Number)
 			}
 		}
 	}
@@ -159,7 +159,7 @@ func changeWithOneLate(n *simulation.Network, c change) {
 	wantCaughtUp(n, late)
 }
 
-// wantUninformed checks whom node 0 names before the change.
+// wantUninformed checks which members node 0 lists as unaware of the upcoming change, and which as offline.
 func wantUninformed(n *simulation.Network, unaware, unheard []signing.Address) {
 	n.T.Helper()
 	next := n.Nodes[0].Network().Roster.Next
@@ -168,8 +168,8 @@ func wantUninformed(n *simulation.Network, unaware, unheard []signing.Address) {
 	}
 }
 
-// wantAlarms watches the checks for a while. One check must warn and name a node, unless its name is empty.
-// All others must be ok, but for those of the machine and the advice on the quorum.
+// wantAlarms watches the checks for a while. Unless name is empty, that check must warn about the given node. All
+// other checks must be ok, except disk and quorum_size.
 func wantAlarms(
 	n *simulation.Network, nodes []*simulation.Node, length time.Duration, name string, about *simulation.Node,
 ) {
@@ -184,33 +184,33 @@ func wantAlarms(
 				case check.Name == name && strings.HasPrefix(check.Detail, about.Signer().Short()):
 					warned = true
 				default:
-					n.T.Fatalf("%v, node %d: %s %s: %s", time.Now(), node.Number, check.Name, check.State, check.Detail)
+					n.T.Fatalf("%v, node %d: check %s is %s, want ok: %s", time.Now(), node.Number, check.Name, check.State, check.Detail)
 				}
 			}
 		}
 	}
 	if !warned {
-		n.T.Errorf("no node warned of %s", name)
+		n.T.Errorf("no node reported a %s warning within %v, want at least one", name, length)
 	}
 }
 
-// wantCaughtUp checks that a node has got a certificate with the right quorum for each row.
+// wantCaughtUp checks that a node has a certificate with a valid quorum for each row.
 func wantCaughtUp(n *simulation.Network, node *simulation.Node) {
 	n.T.Helper()
 	rows := n.Rows()
 	simulation.Pass(30 * time.Second)
 	policy := n.Policy()
-	holds := func(c *consensus.Certificate) bool {
+	hasQuorum := func(c *consensus.Certificate) bool {
 		return consensus.HasQuorum(c.Attestations, policy.In(c.Round))
 	}
 	for _, row := range rows {
-		if !slices.ContainsFunc(node.Certificates(row.Round()), holds) {
-			n.T.Fatalf("node %d lacks the certificate of %v", node.Number, row.RoundTime)
+		if !slices.ContainsFunc(node.Certificates(row.Round()), hasQuorum) {
+			n.T.Fatalf("node %d has no certificate with a quorum for %v, want one", node.Number, row.RoundTime)
 		}
 	}
 }
 
-// wantAllRounds checks that each round from the first one up to the running one gets its rows.
+// wantAllRounds checks that every round from first to the current one gets its rows.
 func wantAllRounds(n *simulation.Network, first consensus.Round) {
 	n.T.Helper()
 	end := n.NextRound()
@@ -222,7 +222,7 @@ func wantAllRounds(n *simulation.Network, first consensus.Round) {
 	length := consensus.Round(n.Settings.FetchPriceInterval / time.Second)
 	for round := first; round < end; round += length {
 		if rows[round] != len(n.Settings.Pairs) {
-			n.T.Errorf("the round of %v has %d rows", round.Start(), rows[round])
+			n.T.Errorf("the round of %v has %d rows, want %d", round.Start(), rows[round], len(n.Settings.Pairs))
 		}
 	}
 	n.T.Logf("%d rounds", (end-first)/length)

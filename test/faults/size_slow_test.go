@@ -4,12 +4,12 @@ package faults_test
 
 import "time"
 
-func sizes() []size    { return []size{{4, 12}, {7, 6}, {16, 3}} }
-func sharing() []int   { return []int{4, 16, 64} }
-func seeds() uint64    { return 30 }
-func nightRounds() int { return 300 }
+func sizes() []size              { return []size{{4, 12}, {7, 6}, {16, 3}} }
+func sharedDatabaseSizes() []int { return []int{4, 16, 64} }
+func seeds() uint64              { return 30 }
+func volatileRounds() int        { return 300 }
 
-func nights() []time.Duration { return []time.Duration{15 * time.Second, time.Minute} }
+func volatileIntervals() []time.Duration { return []time.Duration{15 * time.Second, time.Minute} }
 
 func changesToTry() []change { return changes() }
 

@@ -4,14 +4,14 @@ package faults_test
 
 import "time"
 
-// What follows is small enough for every run of the tests. size_slow_test.go has the whole.
+// These sizes are small enough for every test run. size_slow_test.go has the full ones.
 
-func sizes() []size    { return []size{{4, 1}} }
-func sharing() []int   { return []int{4} }
-func seeds() uint64    { return 3 }
-func nightRounds() int { return 20 }
+func sizes() []size              { return []size{{4, 1}} }
+func sharedDatabaseSizes() []int { return []int{4} }
+func seeds() uint64              { return 3 }
+func volatileRounds() int        { return 20 }
 
-func nights() []time.Duration { return []time.Duration{15 * time.Second} }
+func volatileIntervals() []time.Duration { return []time.Duration{15 * time.Second} }
 
 func changesToTry() []change { return []change{replacement()} }
 

@@ -18,10 +18,11 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-// TestDifferentSources: nodes ask different exchanges, and one exchange lies by 15 %. Each answer lies between what the
-// honest exchanges say, though one node believes the liar alone. The others name it.
-func TestDifferentSources(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	const rounds, liar = 6, "kraken"
+// The nodes use different exchanges, and one exchange is 15% off. Every signed median must be within the range of the
+// honest exchanges, although one node takes its price from the wrong one. Each node's sources check must name that
+// exchange.
+func TestOneWrongExchangeDoesNotMoveMedian(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	const rounds, wrongExchange = 6, "kraken"
 	var clock atomic.Int64 // virtual time, in nanoseconds
 	var over atomic.Bool
 	now := func() time.Time { return time.Unix(0, clock.Load()) }
@@ -33,7 +34,7 @@ func TestDifferentSources(t *testing.T) { //nolint:paralleltest // see simulatio
 		if over.Load() {
 			return source.Fault{Status: 503}
 		}
-		return source.Fault{Lie: map[string]int64{liar: 150_000, "bitstamp": 400, "gemini": -300}[name]}
+		return source.Fault{Lie: map[string]int64{wrongExchange: 150_000, "bitstamp": 400, "gemini": -300}[name]}
 	}
 	server := httptest.NewUnstartedServer(replay)
 	server.Config.SetKeepAlivesEnabled(false)
@@ -61,7 +62,7 @@ func TestDifferentSources(t *testing.T) { //nolint:paralleltest // see simulatio
 		for _, member := range n.Nodes {
 			for _, e := range member.Events(node.Observed) {
 				for _, s := range e.Quotes[0].Sources {
-					if s.Source != liar && s.Err == nil {
+					if s.Source != wrongExchange && s.Err == nil {
 						honest[e.Attempt.Round] = append(honest[e.Attempt.Round], s.Price)
 					}
 				}
@@ -70,21 +71,22 @@ func TestDifferentSources(t *testing.T) { //nolint:paralleltest // see simulatio
 		certificates := 0
 		for _, e := range n.Nodes[0].Events(node.Certified) {
 			certificates++
-			seen, answer := honest[e.Certificate.Round], e.Certificate.Answers[0].Price
+			seen, median := honest[e.Certificate.Round], e.Certificate.Answers[0].Price
 			lowest, highest := slices.MinFunc(seen, price.Price.Compare), slices.MaxFunc(seen, price.Price.Compare)
-			if answer.Compare(lowest) < 0 || answer.Compare(highest) > 0 || !highest.Within(lowest, 1_000) {
-				t.Errorf("round %d: %s, honest exchanges say %s to %s", e.Certificate.Round, answer, lowest, highest)
+			if median.Compare(lowest) < 0 || median.Compare(highest) > 0 || !highest.Within(lowest, 1_000) {
+				t.Errorf("round %d: median = %s, want it within the honest range of %s to %s, at most 0.1%% wide",
+					e.Certificate.Round, median, lowest, highest)
 			}
 		}
 		if certificates < rounds {
-			t.Errorf("%d certificates in %d rounds", certificates, rounds)
+			t.Errorf("%d certificates in %d rounds, want one per round", certificates, rounds)
 		}
 		// A node may start too late to see the first round.
-		named := regexp.MustCompile(liar + ` has been an outlier for [67] rounds: ETH-USD is 1.+`)
+		named := regexp.MustCompile(wrongExchange + ` has been an outlier for [67] rounds: ETH-USD is 1.+`)
 		for _, member := range n.Nodes {
 			for _, c := range member.Checks() {
 				if c.Name == "sources" && (c.State != health.Warning || !named.MatchString(c.Detail)) {
-					t.Errorf("node %d: %+v", member.Number, c)
+					t.Errorf("node %d: got %+v, want a warning that matches %s", member.Number, c, named)
 				}
 			}
 		}

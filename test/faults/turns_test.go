@@ -11,7 +11,7 @@ import (
 
 // A faulty member with the first turn may delay a round, but must not make the other nodes give up their
 // turns. Busy nodes forward nothing, so each of them sees only the report that was meant for it.
-func TestOneLiarCostsOneTurn(t *testing.T) { //nolint:paralleltest // see simulation.Run
+func TestStallingProposerCostsNoRound(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	for name, c := range map[string]struct{ interval, work time.Duration }{ //nolint:paralleltest // as above
 		"idle":                 {30 * time.Second, 0},
 		"busy":                 {30 * time.Second, 4 * time.Second},
@@ -42,7 +42,8 @@ func TestOneLiarCostsOneTurn(t *testing.T) { //nolint:paralleltest // see simula
 					round = next
 				}
 				if lost > 0 || faultyFirst == 0 {
-					t.Errorf("%d of %d rounds have no price; the faulty member was first in %d", lost, rounds, faultyFirst)
+					t.Errorf("%d of %d rounds have no price, want 0; the faulty member was first in %d, want at least 1",
+						lost, rounds, faultyFirst)
 				}
 			})
 		})

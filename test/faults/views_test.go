@@ -19,8 +19,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-// lie identifies a price that differed from the honest one.
-type lie struct {
+// falseQuote identifies a price that differed from the honest one.
+type falseQuote struct {
 	node  int
 	round consensus.Round
 	pair  price.Pair
@@ -69,8 +69,8 @@ func (w *watcher) readPage(member *simulation.Node, pair price.Pair) pageView {
 	return view
 }
 
-// wantOneVerdict compares the page, /v1/network (status), /v1/rounds (why) and the metrics of a node.
-func (w *watcher) wantOneVerdict(member *simulation.Node) {
+// wantConsistentViews compares the page, /v1/network (status), /v1/rounds (why) and the metrics of a node.
+func (w *watcher) wantConsistentViews(member *simulation.Node) {
 	synctest.Wait() // so that all views describe the same moment
 	network := member.Network()
 	want := func(view string, got, want any) {
@@ -104,7 +104,7 @@ func (w *watcher) wantOneVerdict(member *simulation.Node) {
 		}
 	}
 	w.total.outliers += len(outliers)
-	w.wantChecksBlameOnlyLiars(member)
+	w.wantChecksBlameOnlyFaulty(member)
 }
 
 // outliersInRound returns the online members that /v1/rounds marks as outliers in the page's round. It checks that
@@ -131,7 +131,7 @@ func (w *watcher) outliersInRound(member *simulation.Node, pair price.Pair, page
 	return outliers
 }
 
-func (w *watcher) wantChecksBlameOnlyLiars(member *simulation.Node) {
+func (w *watcher) wantChecksBlameOnlyFaulty(member *simulation.Node) {
 	policy := w.Policy()
 	for _, c := range member.Checks() {
 		names := namedOutliers(c.Detail)
@@ -157,7 +157,7 @@ func (w *watcher) wantChecksBlameOnlyLiars(member *simulation.Node) {
 func (w *watcher) mayBeOutlier(name string, round consensus.Round, pair price.Pair) bool {
 	faulty := 0
 	for i, member := range w.Nodes {
-		_, lied := w.lies.Load(lie{i, round, pair})
+		_, lied := w.falseQuotes.Load(falseQuote{i, round, pair})
 		if lied && member.Signer().Short() == name {
 			return true
 		}

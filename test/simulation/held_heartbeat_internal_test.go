@@ -45,7 +45,7 @@ func TestHeldHeartbeatDoesNotBlameHonestClocks(t *testing.T) { //nolint:parallel
 	})
 }
 
-// startHolder runs the faulty member.
+// startHolder runs the faulty member that holds heartbeats back.
 func startHolder(n *Network, member *Node) (stop func()) {
 	const late = 6 * time.Second
 	ctx, cancel := context.WithCancel(context.Background())

@@ -13,17 +13,17 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-// TestVolatileNight: with a threshold of 0.5 %, the newest row is never further than that from the market, but for the
-// 0.02 % that nodes see it differently, and there are few rows.
-func TestVolatileNight(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	for _, interval := range nights() { //nolint:paralleltest // as above
+// The test replays recorded prices with a threshold of 0.5%. The newest row must stay within that threshold of the
+// market, plus an allowance for the 0.02% spread between the nodes. At most one round in eight may produce a row.
+func TestThresholdTracksVolatileMarketWithFewRows(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	for _, interval := range volatileIntervals() { //nolint:paralleltest // as above
 		t.Run(interval.String(), func(t *testing.T) {
-			simulation.Run(t, 4, func(n *simulation.Network) { night(n, interval) })
+			simulation.Run(t, 4, func(n *simulation.Network) { replayMarket(n, interval) })
 		})
 	}
 }
 
-func night(n *simulation.Network, interval time.Duration) {
+func replayMarket(n *simulation.Network, interval time.Duration) {
 	const threshold, spread = 5_000, 200 // ppm
 	n.Log = slog.LevelError
 	n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = interval, threshold
@@ -39,10 +39,10 @@ func night(n *simulation.Network, interval time.Duration) {
 	n.CountMessages()
 	first := n.NextRound()
 	n.Messages.Store(0)
-	simulation.Pass(time.Duration(nightRounds())*interval - interval/2)
+	simulation.Pass(time.Duration(volatileRounds())*interval - interval/2)
 	messages, policy := int(n.Messages.Load()), n.Policy()
 	last := policy.RoundAt(time.Now())
-	simulation.Pass(3 * time.Minute) // settled and written
+	simulation.Pass(3 * time.Minute) // let the nodes store the last rows
 	rows := n.Rows()
 	slices.Reverse(rows)
 	rounds, signed, newest := 0, 0, consensus.Row{}
@@ -55,29 +55,31 @@ func night(n *simulation.Network, interval time.Duration) {
 			newest, rows = rows[0], rows[1:]
 		}
 		if !market(round).Within(newest.Price, threshold+2*spread) {
-			n.T.Errorf("%s: the market is at %s, the last row is %s of %s", round.Start().Format(time.TimeOnly), market(round),
+			n.T.Errorf("%s: the market is at %s and the last row is %s from %s, want them within 0.54%%",
+				round.Start().Format(time.TimeOnly), market(round),
 				newest.Price, newest.RoundTime.Format(time.TimeOnly))
 		}
 	}
 	fmt.Fprintf(n.T.Output(), "rounds of %s: %d, rows: %d, messages: %d\n", interval, rounds, signed, messages)
 	if signed > rounds/8 {
-		n.T.Errorf("%d rows in %d rounds", signed, rounds)
+		n.T.Errorf("got %d rows in %d rounds, want at most %d", signed, rounds, rounds/8)
 	}
-	// "one signed Observation" of each node, and for a row a report and two attestations.
-	if most := 4*rounds + 3*signed; messages > most {
-		n.T.Errorf("%d messages, want at most %d", messages, most)
+	// Each node sends one observation per round. A row also takes a report and two attestations.
+	if limit := 4*rounds + 3*signed; messages > limit {
+		n.T.Errorf("%d messages, want at most %d", messages, limit)
 	}
 }
 
-// TestQuietRestart: nodes that all restart know the last price of each pair, however many certificates came after it.
-func TestQuietRestart(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// After all nodes restart, they must know each pair's last price, however many certificates followed it. Otherwise
+// they would sign an unchanged price again.
+func TestRestartRemembersLastPriceOfEveryPair(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
-		const pairs = 36 // more than the certificates that a node reads without asking for more
+		const pairs = 36 // more than one page of certificates from the journal
 		n.Log = slog.LevelError
 		n.SetPairs(pairs)
 		n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = 10*time.Second, 5_000
 		first := n.NextRound()
-		n.Feed = func(_ int, round consensus.Round, pair price.Pair) string { // they move one after the other
+		n.Feed = func(_ int, round consensus.Round, pair price.Pair) string { // the pairs move one at a time
 			if i := slices.Index(n.Settings.Pairs, pair); round < first+consensus.Round(10*(i+2)) {
 				return "3000"
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-// startQuickRounds starts a network with rounds of a second, and lets it settle until a round begins.
+// startQuickRounds starts a network with one-second rounds, lets it settle, and waits for a round to begin.
 func startQuickRounds(n *simulation.Network) {
 	n.Log = slog.LevelError
 	n.Settings.FetchPriceInterval = time.Second
@@ -22,7 +22,7 @@ func startQuickRounds(n *simulation.Network) {
 	n.NextRound()
 }
 
-// duplicates returns how many copies of known messages the nodes have received.
+// duplicates returns the total number of duplicate messages that the nodes have received.
 func duplicates(n *simulation.Network) (sum int) {
 	for _, node := range n.Nodes {
 		families, err := node.Metrics.Gather()
@@ -40,8 +40,9 @@ func duplicates(n *simulation.Network) (sum int) {
 	return sum
 }
 
-// TestCopies: messages are passed on wherever that may help, and only there.
-func TestCopies(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// Nodes skip forwarding only if all peers are nearby members that are directly connected to each other. Forwarding
+// shows up as duplicate messages.
+func TestMessagesAreForwardedOnlyWhenUseful(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	near := func(n *simulation.Network) { n.Links.Near() }
 	for name, c := range map[string]struct { //nolint:paralleltest // as above
 		setup  func(n *simulation.Network)
@@ -49,11 +50,11 @@ func TestCopies(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	}{
 		"near":           {near, false},
 		"across regions": {func(*simulation.Network) {}, true},
-		"near, with a peer that is no member": {func(n *simulation.Network) {
+		"near, with a non-member peer": {func(n *simulation.Network) {
 			near(n)
 			n.CountMessages()
 		}, true},
-		"near, without a connection": {func(n *simulation.Network) {
+		"near, with one connection cut": {func(n *simulation.Network) {
 			near(n)
 			n.Links.Cut(func(from, to int) bool { return from+to == 1 })
 		}, true},
@@ -67,7 +68,7 @@ func TestCopies(t *testing.T) { //nolint:paralleltest // see simulation.Run
 					before := duplicates(n)
 					n.NextRound()
 					if copies := duplicates(n) - before; (copies > 0) != c.copies {
-						t.Errorf("%d copies in a round, want some: %t", copies, c.copies)
+						t.Errorf("got %d duplicates in a round, want duplicates = %t", copies, c.copies)
 					}
 				}
 			})
@@ -75,9 +76,9 @@ func TestCopies(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	}
 }
 
-// TestLostWithoutCopies breaks connections without a sign, while no node passes messages on. Each round must
-// still get its certificate, and each node must have it just after the round.
-func TestLostWithoutCopies(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// Connections silently drop all traffic while no node forwards messages. Each round must still get its certificate,
+// and every node must have it just after the round ends.
+func TestRoundsSurviveSilentCutsWithoutForwarding(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	for name, cut := range map[string]func(from, to int) bool{ //nolint:paralleltest // as above
 		"one connection": func(from, to int) bool { return from+to == 1 },
 		"one direction":  func(from, to int) bool { return from == 0 && to == 1 },
@@ -85,7 +86,7 @@ func TestLostWithoutCopies(t *testing.T) { //nolint:paralleltest // see simulati
 		"a star is left": func(from, to int) bool { return from != 0 && to != 0 },
 		"a line is left": func(from, to int) bool { return from-to != 1 && to-from != 1 },
 	} {
-		for offset := range offsets() { // each has another proposer first
+		for offset := range offsets() { // each offset starts with a different proposer
 			t.Run(fmt.Sprint(name, "-", offset), func(t *testing.T) {
 				simulation.Run(t, 4, func(n *simulation.Network) {
 					n.Links.Near()
@@ -100,19 +101,19 @@ func TestLostWithoutCopies(t *testing.T) { //nolint:paralleltest // see simulati
 	}
 }
 
-// wantEachRoundOnEachNode follows the running round and some further ones.
+// wantEachRoundOnEachNode checks that every node gets a certificate for the current round and the next eleven.
 func wantEachRoundOnEachNode(n *simulation.Network) {
 	n.T.Helper()
 	for range 12 {
 		round := consensus.Round(time.Now().Unix())
 		n.NextRound()
 		if !anyCertificate(n, round) {
-			n.T.Errorf("round %d has no certificate at its end", round)
+			n.T.Errorf("no node has a certificate at the end of round %d, want at least one", round)
 		}
 		simulation.Pass(100 * time.Millisecond)
 		for _, node := range n.Nodes {
 			if len(node.Certificates(round)) == 0 {
-				n.T.Errorf("node %d lacks round %d after its end", node.Number, round)
+				n.T.Errorf("node %d has no certificate 100 ms after the end of round %d, want one", node.Number, round)
 			}
 		}
 	}
