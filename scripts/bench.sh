@@ -96,16 +96,16 @@ case ${1:-} in
   cost) exec go run ./test/cost "${@:2}" ;;
   load)
     need_postgres
-    measure '^TestLoad$' ./test/load -args -- "${@:2}"
+    measure '^TestSustainedLoadStoresEveryPriceOnce$' ./test/load -args -- "${@:2}"
     ;;
-  idle) measure '^TestIdle$' ./test/load -args -- "${@:2}" ;;
+  idle) measure '^TestIdleNodeCostStaysNearBareLibp2p$' ./test/load -args -- "${@:2}" ;;
   table)
     need_postgres
     TEST_ROWS=${2:-10000000} measure '^TestLarge' ./consensus/store
     ;;
   read)
     need_postgres
-    measure '^TestReadPaths$' ./test/load -args -- "${@:2}"
+    measure '^TestReadCommandsMatchAndOutpaceBaseline$' ./test/load -args -- "${@:2}"
     ;;
   mirror) exec scripts/bench.sh read -rows "${2:-1000000}" -runs 1 ;;
   speedup)

@@ -1,8 +1,8 @@
 //go:build slow
 
-// Package chaos_test runs real processes under faults that are drawn from a seed: nodes are killed, stopped, held up
-// and cut off, and so is the database; price sources lie, fall silent and send errors. Afterwards nothing may be lost,
-// doubled or false.
+// Package chaos_test runs real processes under random faults. Nodes and the database are killed, stopped, frozen and
+// partitioned, and price sources return wrong prices, hang and fail. Afterward, no signed price may be lost, and no
+// row may be duplicated or invalid.
 package chaos_test
 
 import (
@@ -29,14 +29,14 @@ import (
 )
 
 const (
-	nodes    = 5
-	quorum   = 3
-	interval = 10 * time.Second
-	calm     = 2 * time.Minute // until all is stored after the last fault
+	nodes        = 5
+	quorum       = 3
+	interval     = 10 * time.Second
+	recoveryTime = 2 * time.Minute // for everything to be stored after the last fault
 )
 
-// TestChaos takes arguments behind "-args --": -minutes and -seed.
-func TestChaos(t *testing.T) { //nolint:paralleltest // it takes the whole machine
+// Set the duration and the seed with "-args -- -minutes N -seed N".
+func TestRandomProcessFaultsLoseNoSignedPrice(t *testing.T) { //nolint:paralleltest // it needs the whole machine
 	flags := flag.NewFlagSet("chaos", flag.ContinueOnError)
 	minutes := flags.Float64("minutes", 3, "minutes of fault injection")
 	seed := flags.Uint64("seed", 1, "random seed for the faults")
@@ -51,18 +51,18 @@ func TestChaos(t *testing.T) { //nolint:paralleltest // it takes the whole machi
 	began := time.Now()
 	c.StartAll()
 
-	count := disturb(c, d, rand.New(rand.NewPCG(*seed, 1)), began.Add(time.Duration(*minutes*float64(time.Minute))))
+	count := injectFaults(c, d, rand.New(rand.NewPCG(*seed, 1)), began.Add(time.Duration(*minutes*float64(time.Minute))))
 	c.StartAll()
 	until := time.Now()
 	a := audit{T: t, cluster: c, database: d}
-	cluster.Eventually(t, calm, "nodes are ready", func() bool {
+	cluster.Eventually(t, recoveryTime, "nodes are ready", func() bool {
 		return !slices.ContainsFunc(c.Nodes[1:], func(p *cluster.Process) bool {
 			_, ready := p.Get("/readyz")
 			return !ready
 		})
 	})
-	<-time.After(calm / 4)
-	a.last = consensus.Round(time.Now().Add(-calm / 6).Unix())
+	<-time.After(recoveryTime / 4)
+	a.last = consensus.Round(time.Now().Add(-recoveryTime / 6).Unix())
 	for _, p := range slices.Backward(c.Nodes) {
 		p.Stop()
 	}
@@ -70,9 +70,10 @@ func TestChaos(t *testing.T) { //nolint:paralleltest // it takes the whole machi
 	fmt.Fprintf(t.Output(), "| Faults | Rounds | Rounds with a price | Rows | Lost | Duplicate | Invalid |\n"+
 		"|---|---|---|---|---|---|---|\n"+
 		"| %d %v | %d | %d | %d | %d | %d | %d |\n",
-		total(count), count, until.Sub(began)/interval, a.rounds, a.rows, a.lost, a.doubled, a.wrong)
-	if a.lost+a.doubled+a.wrong > 0 || a.rounds < 3 {
-		t.Errorf("lost %d, duplicate %d, invalid %d, rounds with a price %d", a.lost, a.doubled, a.wrong, a.rounds)
+		total(count), count, until.Sub(began)/interval, a.rounds, a.rows, a.lost, a.duplicates, a.invalid)
+	if a.lost+a.duplicates+a.invalid > 0 || a.rounds < 3 {
+		t.Errorf("lost %d, duplicate %d, invalid %d, rounds with a price %d; want 0, 0, 0 and at least 3",
+			a.lost, a.duplicates, a.invalid, a.rounds)
 	}
 }
 
@@ -83,7 +84,7 @@ func total(count map[string]int) (sum int) {
 	return sum
 }
 
-// fault is begun, lasts a while, and is ended.
+// fault is a temporary failure of a node or the database.
 type fault struct {
 	name       string
 	begin, end func(p *cluster.Process)
@@ -102,26 +103,27 @@ func faults(d *cluster.Database) []fault {
 	}
 }
 
-// breakSource makes a price source wrong, and returns how. It lies by 2 to 20 percent: further than the rule lets through.
-func breakSource(c *cluster.Cluster, random *rand.Rand) (how string, end func()) {
+// breakSource injects a fault into a price source, and returns its kind. Wrong prices are 2% to 20% off, which is
+// more than the price rule tolerates.
+func breakSource(c *cluster.Cluster, random *rand.Rand) (kind string, end func()) {
 	name := cluster.Sources()[random.IntN(4)]
 	switch random.IntN(4) {
 	case 0:
-		how = "hung source"
+		kind = "hung source"
 		c.Break(name, source.Fault{Silent: true})
 	case 1:
-		how = "source with errors"
+		kind = "source with errors"
 		c.Break(name, source.Fault{Status: 400 + random.IntN(200)})
 	default:
-		how = "source with wrong prices"
+		kind = "source with wrong prices"
 		c.Break(name, source.Fault{Lie: (20_000 + random.Int64N(180_000)) * (1 - 2*random.Int64N(2))})
 	}
-	return how, func() { c.Break(name, source.Fault{}) }
+	return kind, func() { c.Break(name, source.Fault{}) }
 }
 
-// disturb begins and ends faults until the end: one or two at a time, and one of a price source. It returns how many of
-// each kind there were.
-func disturb(c *cluster.Cluster, d *cluster.Database, random *rand.Rand, end time.Time) map[string]int {
+// injectFaults injects faults until end: one or two at a time, plus one in a price source. It returns the number of
+// faults of each kind.
+func injectFaults(c *cluster.Cluster, d *cluster.Database, random *rand.Rand, end time.Time) map[string]int {
 	count := map[string]int{}
 	kinds := faults(d)
 	for time.Now().Before(end) {
@@ -129,8 +131,8 @@ func disturb(c *cluster.Cluster, d *cluster.Database, random *rand.Rand, end tim
 		first, second := kinds[random.IntN(len(kinds))], kinds[random.IntN(4)]
 		order := random.Perm(nodes)
 		one, other := c.Nodes[1+order[0]], c.Nodes[1+order[1]]
-		wrong, right := breakSource(c, random)
-		count[wrong]++
+		sourceFault, restoreSource := breakSource(c, random)
+		count[sourceFault]++
 		first.begin(one)
 		count[first.name]++
 		if random.IntN(2) == 0 {
@@ -142,7 +144,7 @@ func disturb(c *cluster.Cluster, d *cluster.Database, random *rand.Rand, end tim
 		<-time.After(time.Duration(500+random.IntN(20_000)) * time.Millisecond)
 		first.end(one)
 		second.end(other)
-		right()
+		restoreSource()
 		if random.IntN(6) == 0 { // a power cut
 			for _, p := range c.Nodes {
 				p.Kill()
@@ -154,16 +156,16 @@ func disturb(c *cluster.Cluster, d *cluster.Database, random *rand.Rand, end tim
 	return count
 }
 
-// audit counts what must not be.
+// audit counts lost prices, and duplicate and invalid rows.
 type audit struct {
 	*testing.T
-	cluster                            *cluster.Cluster
-	database                           *cluster.Database
-	last                               consensus.Round // later ones may not be written when the nodes stop
-	rounds, rows, lost, doubled, wrong int
+	cluster                                 *cluster.Cluster
+	database                                *cluster.Database
+	last                                    consensus.Round // later rounds may not be stored by the time the nodes stop
+	rounds, rows, lost, duplicates, invalid int
 }
 
-type place struct {
+type priceKey struct {
 	round consensus.Round
 	pair  price.Pair
 }
@@ -175,7 +177,7 @@ func (a *audit) run(began, until time.Time) {
 		a.Fatal(err)
 	}
 	defer prices.Close()
-	stored, rounds := map[place]bool{}, map[consensus.Round]bool{}
+	stored, rounds := map[priceKey]bool{}, map[consensus.Round]bool{}
 	member := func(address signing.Address) bool { return slices.Contains(a.cluster.Roster, address) }
 	verifier := consensus.NewVerifier(member, quorum)
 	for q := (store.Query{Network: cluster.Network}); ; {
@@ -183,15 +185,15 @@ func (a *audit) run(began, until time.Time) {
 		if err != nil {
 			a.Fatal(err)
 		}
-		a.wrong += page.Junk
+		a.invalid += page.Junk
 		for _, r := range page.Rows {
-			p := place{r.Round(), r.Pair}
+			p := priceKey{r.Round(), r.Pair}
 			if stored[p] {
-				a.doubled++
+				a.duplicates++
 			}
 			if err := verifier.Verify(&r); err != nil || !r.Price.Within(a.cluster.Replay.Price(r.Pair, r.ObservedTime.Time), 10_000) {
-				a.Errorf("row %s: %s at %s: %v", r.ID, r.Price, r.ObservedTime, err)
-				a.wrong++
+				a.Errorf("row %s: got %s at %s (error: %v), want a valid row within 1%% of the market", r.ID, r.Price, r.ObservedTime, err)
+				a.invalid++
 			}
 			stored[p] = true
 			a.rows++
@@ -205,7 +207,7 @@ func (a *audit) run(began, until time.Time) {
 	}
 	a.rounds = len(rounds)
 	for _, p := range a.cluster.Nodes[1:] {
-		for _, p := range append(a.kept(p), a.told(p, began)...) {
+		for _, p := range append(a.journaled(p), a.logged(p, began)...) {
 			if p.round < a.last && !stored[p] {
 				a.Errorf("%s of round %d had a certificate, but is not stored", p.pair, p.round)
 				stored[p] = true
@@ -215,8 +217,8 @@ func (a *audit) run(began, until time.Time) {
 	}
 }
 
-// kept returns what a node's journal has certificates for.
-func (a *audit) kept(p *cluster.Process) (list []place) {
+// journaled returns the prices for which a node's journal has certificates.
+func (a *audit) journaled(p *cluster.Process) (list []priceKey) {
 	a.Helper()
 	file := filepath.Join(p.Folder, cluster.Network+".db")
 	journal, err := store.OpenJournal(a.Context(), file, cluster.Network, slog.Default())
@@ -231,14 +233,14 @@ func (a *audit) kept(p *cluster.Process) (list []place) {
 	}
 	for _, e := range entries {
 		for _, pair := range e.Pairs {
-			list = append(list, place{e.Round, pair})
+			list = append(list, priceKey{e.Round, pair})
 		}
 	}
 	return list
 }
 
-// told returns of which prices a node's log says that a quorum signed them. Some may not be in the journal any more.
-func (a *audit) told(p *cluster.Process, began time.Time) (list []place) {
+// logged returns the prices that a node has logged as signed. Some may no longer be in its journal.
+func (a *audit) logged(p *cluster.Process, began time.Time) (list []priceKey) {
 	a.Helper()
 	log, err := os.Open(p.LogFile)
 	if err != nil {
@@ -251,8 +253,8 @@ func (a *audit) told(p *cluster.Process, began time.Time) (list []place) {
 			Msg, Round string
 			Pair       price.Pair
 		}
-		if json.Unmarshal(lines.Bytes(), &line) != nil { // the race detector's, and those of a panic
-			a.Errorf("node %d: %s", p.Number, lines.Bytes())
+		if json.Unmarshal(lines.Bytes(), &line) != nil { // output of the race detector or a panic
+			a.Errorf("node %d logged %s, want JSON", p.Number, lines.Bytes())
 			continue
 		}
 		if line.Msg != "price signed" {
@@ -267,10 +269,10 @@ func (a *audit) told(p *cluster.Process, began time.Time) (list []place) {
 		if round.After(line.Time) {
 			round = round.Add(-24 * time.Hour)
 		}
-		list = append(list, place{consensus.Round(round.Unix()), line.Pair})
+		list = append(list, priceKey{consensus.Round(round.Unix()), line.Pair})
 	}
 	if len(list) == 0 && time.Since(began) > 2*time.Minute {
-		a.Errorf("node %d told of no certificate; see %s", p.Number, p.LogFile)
+		a.Errorf("node %d logged no signed price, want at least one; see %s", p.Number, p.LogFile)
 	}
 	return list
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// TestCut checks that a cut is one, for tests that count on it: without the two nodes behind it there is no quorum.
-func TestCut(t *testing.T) {
+// Other tests rely on Cut to really partition the network. With two of four nodes cut off, there must be no quorum.
+func TestCutStopsQuorumUntilItEnds(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, 4, 3)
 	c.Settings = append(c.Settings, "GP_FETCHPRICEINTERVAL=3s", "GP_SETTLEPERIOD=1s", "GP_FLUSHINTERVAL=1s",
@@ -30,11 +30,11 @@ func TestCut(t *testing.T) {
 	for _, p := range c.Nodes[3:] {
 		p.Cut(true)
 	}
-	<-time.After(time.Second) // what was on its way
+	<-time.After(time.Second) // let messages in flight arrive
 	before := newest()
 	<-time.After(10 * time.Second)
 	if after := newest(); after != before {
-		t.Errorf("a new price at %s although two of four nodes are cut off", after)
+		t.Errorf("a new price at %s although two of four nodes are cut off, want it to stay at %s", after, before)
 	}
 	for _, p := range c.Nodes[3:] {
 		p.Cut(false)

@@ -6,16 +6,17 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// Neither another call nor a connection may get the port of a process that has not started yet.
-func TestFreePort(t *testing.T) {
+// A port is reserved for a process that hasn't started yet, so neither another call nor an outgoing connection may
+// get it.
+func TestFreePortIsUniqueAndNotEphemeral(t *testing.T) {
 	t.Parallel()
 	const firstEphemeral = 32768
-	given := map[int]bool{}
+	reserved := map[int]bool{}
 	for range 100 {
 		port := cluster.FreePort(t)
-		if given[port] || port >= firstEphemeral {
-			t.Fatalf("port %d may be in use", port)
+		if reserved[port] || port >= firstEphemeral {
+			t.Fatalf("got port %d (returned before: %t), want a new one below %d", port, reserved[port], firstEphemeral)
 		}
-		given[port] = true
+		reserved[port] = true
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// TestTally: a price counts once, in whichever certificate of its round and on whichever member it is.
-func TestTally(t *testing.T) {
+// A price may appear in several certificates of its round, and on several members.
+func TestTallyCountsEachPriceOnce(t *testing.T) {
 	t.Parallel()
 	const printed = `9000 9001 111
 10000 10009 110
@@ -35,18 +35,18 @@ func TestTally(t *testing.T) {
 		t.Errorf("tally = %+v, want %+v", got, want)
 	}
 	if _, err := parseCertificates(printed, 4); err == nil {
-		t.Error("lines with too few digits are accepted")
+		t.Error("parseCertificates accepted lines with 3 digits for 4 pairs, want an error")
 	}
 }
 
-func TestOverloadVerdict(t *testing.T) {
+func TestOverloadTargetDependsOnLongestGap(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		tally tally
 		want  string
 	}{
-		"whole rounds":        {tally{rounds: 200, complete: 180, longestGap: 20}, "yes"},
-		"in turn":             {tally{rounds: 30, longestGap: targetGap}, "yes"},
+		"complete rounds":     {tally{rounds: 200, complete: 180, longestGap: 20}, "yes"},
+		"pairs in rotation":   {tally{rounds: 30, longestGap: targetGap}, "yes"},
 		"a long gap":          {tally{rounds: 30, complete: 15, longestGap: targetGap + 1}, "no"},
 		"short, and no price": {tally{rounds: 3, longestGap: 3, unpriced: true}, "no"},
 	} {
@@ -83,7 +83,7 @@ func TestOnlyCheckoutMustMeetTargets(t *testing.T) {
 	}
 }
 
-func TestSearch(t *testing.T) {
+func TestSearchFindsLimitFromAnyEstimate(t *testing.T) {
 	t.Parallel()
 	cases := []struct{ estimate, limit int }{{0, 1}, {3, 1}, {9, 8}, {9, 9}, {7, 10}, {35, 30}, {35, 38}}
 	for _, c := range cases {
@@ -94,12 +94,12 @@ func TestSearch(t *testing.T) {
 	}
 	for _, always := range []bool{false, true} {
 		if got, err := search(9, func(int) (bool, error) { return always, nil }); err == nil {
-			t.Errorf("search = %d, though each trial answers %v", got, always)
+			t.Errorf("search = %d although every trial returns %v, want an error", got, always)
 		}
 	}
 }
 
-func TestUntilQuiet(t *testing.T) {
+func TestUntilQuietAvoidsStartOfRound(t *testing.T) {
 	t.Parallel()
 	start := time.Date(2026, 1, 1, 12, 10, 0, 0, time.UTC)
 	for second, want := range map[int]float64{-21: 0, -19: 24, 0: 5, 4: 1, 6: 0} {
@@ -110,7 +110,7 @@ func TestUntilQuiet(t *testing.T) {
 	}
 }
 
-func TestParseTraffic(t *testing.T) {
+func TestParseTrafficSumsOnlyGivenProcesses(t *testing.T) {
 	t.Parallel()
 	const text = `Recv-Q Send-Q Local Address:Port Peer Address:Port Process
 0 0 127.0.0.1:1 127.0.0.1:2 users:(("node",pid=7,fd=9)) bytes_sent:500 segs_out:9 data_segs_out:4
@@ -123,14 +123,14 @@ func TestParseTraffic(t *testing.T) {
 	}
 }
 
-func TestBadFlags(t *testing.T) {
+func TestParseFlagsRejectsInvalidValues(t *testing.T) {
 	t.Parallel()
 	for _, arguments := range []string{
 		"-only all", "-pairs 0", "-pairs 1,", "-pairs 1501", "-runs 0", "-duration 1500ms", "-duration 6m",
 		"-carried -1", "-carried 101", "-loops 51", "overload",
 	} {
 		if _, err := parseFlags(strings.Fields(arguments), io.Discard); err == nil {
-			t.Errorf("%s is accepted", arguments)
+			t.Errorf("parseFlags(%q) succeeded, want an error", arguments)
 		}
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// TestSmoke runs the cases at once, each for one round. It asks for figures, but not for good ones. The
-// starved case is left out: on a busy machine, processes with the lowest priority hardly run.
-func TestSmoke(t *testing.T) {
+// The measurements run concurrently for one round each, and any finite figures will do. The starved case is omitted,
+// because processes with the lowest priority hardly run on a busy machine.
+func TestEachMeasurementProducesFigures(t *testing.T) {
 	t.Parallel()
 	b, err := parseFlags(strings.Fields("-pairs 1 -runs 1 -warmup 0s -duration 1s -carried 1"), t.Output())
 	if err != nil {
@@ -32,7 +32,7 @@ func TestSmoke(t *testing.T) {
 			printRows(&table, rows)
 			text := table.String()
 			if err != nil || text == "" || strings.Contains(text, "NaN") || strings.Contains(text, "Inf") {
-				t.Errorf("%s: %v\n%s", name, err, text)
+				t.Errorf("%s: error %v, want a table of finite figures:\n%s", name, err, text)
 			}
 		})
 	}

@@ -25,9 +25,9 @@ const (
 	maxCPURatio    = 3.0
 )
 
-// TestIdle compares node processes that run 10-minute rounds with the same number of bare libp2p hosts. Pass
-// -duration after "-args --".
-func TestIdle(t *testing.T) { //nolint:paralleltest // it measures
+// The test compares the memory and CPU time of nodes that run 10-minute rounds with the same number of bare libp2p
+// hosts. Pass -duration after "-args --".
+func TestIdleNodeCostStaysNearBareLibp2p(t *testing.T) { //nolint:paralleltest // other tests would skew the measurement
 	flags := flag.NewFlagSet("idle", flag.ContinueOnError)
 	duration := flags.Duration("duration", 3*time.Minute, "length of the measurement, and of the warm-up before it")
 	check(t, flags.Parse(flag.Args()))
@@ -43,11 +43,11 @@ func TestIdle(t *testing.T) { //nolint:paralleltest // it measures
 	<-time.After(*duration)
 	cpu, memory := make([]float64, len(pids)), make([]float64, len(pids))
 	for i, pid := range pids {
-		cpu[i] = -used(t, pid).Seconds()
+		cpu[i] = -cpuTime(t, pid).Seconds()
 	}
 	<-time.After(*duration)
 	for i, pid := range pids {
-		cpu[i], memory[i] = cpu[i]+used(t, pid).Seconds(), anonymous(t, pid)
+		cpu[i], memory[i] = cpu[i]+cpuTime(t, pid).Seconds(), anonymousMemory(t, pid)
 	}
 	fmt.Fprint(t.Output(), "\n| Process, with 4 peers | Memory | Memory relative to bare libp2p "+
 		"| CPU (share of one core) | CPU relative to bare libp2p |\n|---|---|---|---|---|\n")
@@ -84,8 +84,8 @@ func startBare(t *testing.T, build []string) (pids []int) {
 	return pids
 }
 
-// used returns the CPU time that a process has used since it started.
-func used(t *testing.T, pid int) (sum time.Duration) {
+// cpuTime returns the CPU time that a process has used since it started.
+func cpuTime(t *testing.T, pid int) (sum time.Duration) {
 	t.Helper()
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid)) // Go keeps its threads, so none is missed
 	check(t, err)
@@ -95,8 +95,8 @@ func used(t *testing.T, pid int) (sum time.Duration) {
 	return sum
 }
 
-// anonymous returns a process's resident memory that isn't backed by a file, in MiB.
-func anonymous(t *testing.T, pid int) float64 {
+// anonymousMemory returns a process's resident memory that isn't backed by a file, in MiB.
+func anonymousMemory(t *testing.T, pid int) float64 {
 	t.Helper()
 	return number(t, fmt.Sprintf("/proc/%d/status", pid), "RssAnon:") / 1024
 }

@@ -33,23 +33,23 @@ import (
 )
 
 const (
-	nodes  = 4 // that observe and sign; the fifth is the bootstrap node
+	nodes  = 4 // members; a fifth process is the bootstrap node
 	quorum = 3
 	batch  = 5 * time.Second // GP_SETTLEPERIOD and GP_FLUSHINTERVAL
 )
 
-// network has what its nodes tell.
+// network is the nodes' price source, and collects their certificates.
 type network struct {
-	pairs []price.Pair
-	over  context.Context // after it the source has no more prices
+	pairs     []price.Pair
+	sourceCtx context.Context // once it is canceled, the source returns no prices
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	certified prices
-	count     int             // of certified
-	took      []time.Duration // from the start of a round until a node had its certificate
+	count     int             // the number of prices in certified
+	latencies []time.Duration // from the start of a round until a node had its certificate
 }
 
-// prices are pairs of rounds, by their places in GP_PAIRS.
+// prices is a set of prices. For each round, it has a flag per pair, in the order of GP_PAIRS.
 type prices map[consensus.Round][]bool
 
 func (n *network) add(to prices, r consensus.Round, pair price.Pair) (added bool) {
@@ -67,7 +67,7 @@ func (n *network) observe(e node.Event) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.took = append(n.took, e.Certificate.Completed.Sub(e.Certificate.Round.Start()))
+	n.latencies = append(n.latencies, e.Certificate.Completed.Sub(e.Certificate.Round.Start()))
 	for _, pair := range e.Certificate.Pairs {
 		if n.add(n.certified, e.Certificate.Round, pair) {
 			n.count++
@@ -78,15 +78,15 @@ func (n *network) observe(e node.Event) {
 func (n *network) counts() (prices, certificates int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.count, len(n.took)
+	return n.count, len(n.latencies)
 }
 
-// Fetch has all prices at once. They change all the time.
+// Fetch returns all prices immediately. They change with every call.
 func (n *network) Fetch(_ context.Context, pairs []price.Pair, found func(price.Quote)) error {
 	now := time.Now()
 	for i, pair := range pairs {
 		p, err := price.Parse(strconv.Itoa(3000+i) + "." + strconv.Itoa(1000+now.Nanosecond()/1000%9000))
-		if err != nil || n.over.Err() != nil {
+		if err != nil || n.sourceCtx.Err() != nil {
 			return err
 		}
 		sources := [...]price.SourcePrice{
@@ -97,7 +97,7 @@ func (n *network) Fetch(_ context.Context, pairs []price.Pair, found func(price.
 	return nil
 }
 
-// start starts a bootstrap node and the members, and returns what stops them.
+// start starts a bootstrap node and the members, and returns a function that stops them.
 func (n *network) start(t *testing.T, cfg config.Config, keys []signing.Key) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -118,8 +118,8 @@ func (n *network) start(t *testing.T, cfg config.Config, keys []signing.Key) (st
 	return func() { cancel(); check(t, g.Wait()) }
 }
 
-// TestLoad takes arguments behind "-args --": -pairs, -interval and -duration.
-func TestLoad(t *testing.T) { //nolint:paralleltest // it measures
+// The test measures throughput, latency, CPU time and memory. Pass -pairs, -interval and -duration after "-args --".
+func TestSustainedLoadStoresEveryPriceOnce(t *testing.T) { //nolint:paralleltest // other tests would skew the measurement
 	flags := flag.NewFlagSet("load", flag.ContinueOnError)
 	pairs := flags.Int("pairs", 1000, "pairs per round")
 	interval := flags.Duration("interval", time.Second, "length of a round")
@@ -134,40 +134,40 @@ func TestLoad(t *testing.T) { //nolint:paralleltest // it measures
 	cfg.ConnectionAddr, cfg.Pairs = []multiaddr.Multiaddr{anyPort}, storetest.Pairs(*pairs)
 	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: cfg.DatabaseURL})
 	check(t, err)
-	over, end := context.WithCancel(t.Context())
-	n := &network{pairs: cfg.Pairs, over: over, certified: prices{}}
+	sourceCtx, end := context.WithCancel(t.Context())
+	n := &network{pairs: cfg.Pairs, sourceCtx: sourceCtx, certified: prices{}}
 	stop := n.start(t, cfg, keys)
-	<-time.After(3 * batch) // prices are stored as fast as they come
+	<-time.After(3 * batch) // warm up until storing keeps pace with signing
 	before, first := n.counts()
-	cpu, began, memory := used(t, os.Getpid()), time.Now(), []float64{}
+	cpu, began, memory := cpuTime(t, os.Getpid()), time.Now(), []float64{}
 	for len(memory) < 60 {
 		<-time.After(*duration / 60)
-		memory = append(memory, anonymous(t, os.Getpid()))
+		memory = append(memory, anonymousMemory(t, os.Getpid()))
 	}
 	after, last := n.counts()
-	cpu, seconds, count := used(t, os.Getpid())-cpu, time.Since(began).Seconds(), after-before
+	cpu, seconds, count := cpuTime(t, os.Getpid())-cpu, time.Since(began).Seconds(), after-before
 	end()
-	<-time.After(4 * batch) // the last prices are stored
+	<-time.After(4 * batch) // let the nodes store the last prices
 	stop()
-	took := slices.Sorted(slices.Values(n.took[first:last]))
-	if len(took) == 0 {
-		t.Fatal("no certificate")
+	latencies := slices.Sorted(slices.Values(n.latencies[first:last]))
+	if len(latencies) == 0 {
+		t.Fatal("got no certificates during the measurement, want at least one")
 	}
-	percentile := func(p int) int64 { return took[(len(took)-1)*p/100].Milliseconds() }
-	stored, wrong := n.audit(t, cfg)
+	percentile := func(p int) int64 { return latencies[(len(latencies)-1)*p/100].Milliseconds() }
+	stored, invalid := n.audit(t, cfg)
 	fmt.Fprintf(t.Output(), "\n| Pairs | Prices per second | CPU per price, all 5 nodes | Time to quorum: p50, p95, p99 "+
 		"| Memory: first third, last third | Certified | Stored | Lost | Duplicate or invalid |\n"+
 		strings.Repeat("|---", 9)+"|\n"+
 		"| %d | %.0f | %.3f ms | %d, %d, %d ms | %.0f, %.0f MiB | %d | %d | %d | %d |\n", *pairs,
 		float64(count)/seconds, cpu.Seconds()*1e3/float64(count), percentile(50), percentile(95), percentile(99),
-		median(memory[:20]), median(memory[40:]), n.count, stored, n.count-stored, wrong)
-	if n.count != stored || wrong > 0 {
-		t.Error("some prices are lost, duplicated or invalid")
+		median(memory[:20]), median(memory[40:]), n.count, stored, n.count-stored, invalid)
+	if n.count != stored || invalid > 0 {
+		t.Errorf("%d of %d prices are stored, with %d duplicate or invalid rows; want all and 0", stored, n.count, invalid)
 	}
 }
 
-// audit counts the prices that have a true row, and the rows that are false or not the first of their price.
-func (n *network) audit(t *testing.T, cfg config.Config) (stored, wrong int) {
+// audit counts the prices that have a valid row, and the rows that are invalid or duplicates.
+func (n *network) audit(t *testing.T, cfg config.Config) (stored, invalid int) {
 	t.Helper()
 	database, err := store.Open(t.Context(), cfg.DatabaseURL)
 	check(t, err)

@@ -33,9 +33,9 @@ import (
 // baseline is the release that the read paths are compared with.
 const baseline = "294d75b"
 
-// TestReadPaths times verify, mirror and prices --all beside the baseline, and checks that both print the same. It
-// takes -rows and -runs after "-args --".
-func TestReadPaths(t *testing.T) { //nolint:paralleltest // it measures
+// The test times verify, mirror and prices --all against the baseline. Both must print the same output, and the
+// checkout must reach the target speedups. Pass -rows and -runs after "-args --".
+func TestReadCommandsMatchAndOutpaceBaseline(t *testing.T) { //nolint:paralleltest // other tests would skew the measurement
 	flags := flag.NewFlagSet("read", flag.ContinueOnError)
 	rows := flags.Int("rows", 100_000, "number of rows, with 20 pairs per round")
 	runs := flags.Int("runs", 3, "number of runs of each command; the median counts")

@@ -12,20 +12,20 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// awaitWarning waits until a check warns on each member that runs. The readers check whom it names.
+// awaitWarning waits until a check warns on every running member. The readers verify which node it names.
 func (n *network) awaitWarning(name string) {
 	for _, p := range n.members() {
 		if !p.running {
 			continue
 		}
-		n.await(p.name+" warns of "+name, func() bool {
+		n.await(p.name+" has a warning in "+name, func() bool {
 			return slices.ContainsFunc(n.alarms(p), func(c health.Check) bool { return c.Name == name })
 		})
 	}
 }
 
-// awaitCalm waits until no node has an alarm.
-func (n *network) awaitCalm() {
+// awaitNoAlarms waits until no node has an alarm.
+func (n *network) awaitNoAlarms() {
 	for _, p := range n.nodes {
 		n.await(p.name+" has no alarm", func() bool { return len(n.alarms(p)) == 0 })
 	}
@@ -38,20 +38,21 @@ func (n *network) alarms(p *node) []health.Check {
 }
 
 func fetchAlarms(ctx context.Context, nodeURL string) ([]health.Check, error) {
-	var answer api.Checks
-	err := fetchJSON(ctx, nodeURL+"/v1/checks", &answer)
-	return slices.DeleteFunc(answer.Checks, isNoAlarm), err
+	var response api.Checks
+	err := fetchJSON(ctx, nodeURL+"/v1/checks", &response)
+	return slices.DeleteFunc(response.Checks, isIgnorable), err
 }
 
-// isNoAlarm also holds for warnings about the test's own choices: recorded prices, its disk, a low quorum.
-func isNoAlarm(c health.Check) bool {
+// isIgnorable reports whether a check is ok, or warns about the test's own setup: recorded prices, the machine's disk
+// or a low quorum.
+func isIgnorable(c health.Check) bool {
 	return c.State == health.OK ||
 		c.Name == "live_prices" ||
 		c.Name == "disk" ||
 		c.Detail == "the quorum is too small: 3 of 5 members, 4 recommended"
 }
 
-// expectation allows one warning, which names the faulty node and blames no other.
+// expectation allows a single warning, which must name the faulty node and no other.
 type expectation struct {
 	fault  fault
 	faulty string // its name in the roster
@@ -60,7 +61,7 @@ type expectation struct {
 func (e expectation) check(alarms []health.Check) error {
 	for _, c := range alarms {
 		if !e.allows(c) {
-			return fmt.Errorf("%s %s: %s", c.Name, c.State, c.Detail)
+			return fmt.Errorf("check %s is %s, want ok: %s", c.Name, c.State, c.Detail)
 		}
 	}
 	return nil

@@ -14,35 +14,35 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// audit checks the rounds from first up to before end, and stops the network.
+// audit checks the rounds from first up to but excluding end, and stops the network.
 func (n *network) audit(first, end time.Time) {
 	rounds := int(end.Sub(first) / interval)
 	for round := first; round.Before(end); round = round.Add(interval) {
 		n.awaitRound(round)
 	}
 	n.awaitLatest(end.Add(-interval))
-	n.wantSamePast(first, end)
-	// Nodes write what they still have when they stop, so the rows are read after that.
+	n.wantSameHistory(first, end)
+	// Nodes flush their pending rows when they stop, so read the rows afterward.
 	for _, p := range n.nodes {
 		p.stopReader()
 	}
 	for _, p := range slices.Backward(n.nodes) {
 		p.Stop()
 	}
-	doubles := n.query(`SELECT DISTINCT round_time::text FROM prices
+	duplicates := n.query(`SELECT DISTINCT round_time::text FROM prices
 		GROUP BY round_time, pair HAVING count(*) > 1`)
-	if len(doubles) > 0 {
-		n.t.Errorf("rounds with a second row: %q", doubles)
+	if len(duplicates) > 0 {
+		n.t.Errorf("rounds with duplicate rows = %q, want none", duplicates)
 	}
 	stored := n.org.verify(n.query(`SELECT row_to_json(p)::text FROM prices p`), "--complete",
 		"--from", first.Format(time.RFC3339), "--to", end.Format(time.RFC3339), "--interval", interval.String())
-	n.t.Logf("%d rounds of %d pairs, %d with a second row", rounds, pairCount, len(doubles))
+	n.t.Logf("%d rounds of %d pairs, %d with duplicate rows", rounds, pairCount, len(duplicates))
 	n.t.Logf("stored rows: %s", stored)
 	n.t.Logf("prices that readers got: %s", n.org.verify(n.seen.proofs))
 	n.t.Logf("checks were read %d times, with %d warnings", n.seen.polls, n.seen.alarms)
 }
 
-// awaitRound waits until a round has a row of each pair.
+// awaitRound waits until a round has a row for each pair.
 func (n *network) awaitRound(round time.Time) {
 	<-time.After(time.Until(round))
 	n.await("all prices of "+round.Format(time.TimeOnly)+" are stored", func() bool {
@@ -61,21 +61,20 @@ func (n *network) awaitLatest(round time.Time) {
 	}
 }
 
-// wantSamePast checks that all members answer for each round with the same row of that round. That includes
-// the member that joined after it.
-func (n *network) wantSamePast(first, end time.Time) {
-	answers := 0
+// wantSameHistory checks that all members return the same row for each round, including members that joined later.
+func (n *network) wantSameHistory(first, end time.Time) {
+	responses := 0
 	for round := first; round.Before(end); round = round.Add(interval) {
 		want := n.rowAt(n.witness(), round)
 		for _, p := range n.members() {
 			got := n.rowAt(p, round)
 			if got.ID != want.ID || !got.RoundTime.Equal(round) {
-				n.t.Errorf("%s answers for %v with %s of %v, want %s", p.name, round, got.ID, got.RoundTime, want.ID)
+				n.t.Errorf("%s: at=%v returned row %s of %v, want %s", p.name, round, got.ID, got.RoundTime, want.ID)
 			}
-			answers++
+			responses++
 		}
 	}
-	n.t.Logf("%d answers to at= were compared", answers)
+	n.t.Logf("compared %d responses to at= queries", responses)
 }
 
 func (n *network) rowAt(p *node, at time.Time) (row consensus.Row) {
@@ -85,7 +84,7 @@ func (n *network) rowAt(p *node, at time.Time) (row consensus.Row) {
 	return row
 }
 
-// query returns one column of text. It asks Postgres itself, because the program leaves out malformed rows.
+// query returns one text column. It queries Postgres directly, because the program omits malformed rows.
 func (n *network) query(sql string, arguments ...any) []string {
 	conn, err := pgx.Connect(n.t.Context(), n.database)
 	must(n.t, err)

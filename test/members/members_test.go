@@ -12,42 +12,42 @@ import (
 )
 
 const (
-	interval  = 15 * time.Second // of rounds
+	interval  = 15 * time.Second // the length of a round
 	pairCount = 100
 
-	// notice is the least time from a new file to its date. Nodes need 10 s to read it, and may wait 15 s for
-	// a heartbeat. The rest is for a busy machine.
+	// notice is the minimum time between writing a roster and its change. Nodes need 10 s to read the file, and may
+	// wait 15 s for a heartbeat. The rest is a margin for a busy machine.
 	notice = 45 * time.Second
-	// shortestRun keeps a quick network running while the others finish: some alarms need a minute to rise.
+	// shortestRun keeps a fast network running while the others finish, because some alarms take a minute to fire.
 	shortestRun = 4 * time.Minute
-	// patience bounds each wait for a condition.
-	patience = 2 * time.Minute
+	// waitTimeout bounds each wait for a condition.
+	waitTimeout = 2 * time.Minute
 )
 
-// fault is what is wrong with node1 during all changes of a network.
+// fault is the failure that node1 has throughout a network's changes.
 type fault string
 
 const (
-	allWell fault = "all well"
+	noFault fault = "no fault"
 	oneDown fault = "one down"
 	oneLate fault = "one late"
 )
 
-// story is a network and its changes, one after the other.
-type story struct {
+// scenario is a network and a sequence of changes to it.
+type scenario struct {
 	name    string
-	members int // at first
+	members int // before the first change
 	changes []change
 }
 
 // change is one call of 'org change'.
 type change struct {
 	flags           string
-	quorum, members int // after it
+	quorum, members int // after the change
 }
 
-func stories() []story {
-	return []story{{
+func scenarios() []scenario {
+	return []scenario{{
 		name:    "added, quorum lowered, quorum raised",
 		members: 4,
 		changes: []change{
@@ -65,14 +65,15 @@ func stories() []story {
 	}}
 }
 
-// TestChanges runs each story with each fault. No process is restarted for a change.
-func TestChanges(t *testing.T) {
+// Each scenario runs with each fault. Every round must have exactly one valid row per pair, and only the fault may
+// cause a warning.
+func TestRosterChangesNeedNoRestartAndLoseNoRound(t *testing.T) {
 	t.Parallel()
 	shared := startServices(t)
-	// The networks mostly wait. With t.Parallel only one for each core would run at a time.
+	// The networks mostly wait. With t.Parallel, only one per core would run at a time.
 	var running sync.WaitGroup
-	for _, s := range stories() { //nolint:paralleltest // see above
-		for _, f := range []fault{allWell, oneDown, oneLate} {
+	for _, s := range scenarios() { //nolint:paralleltest // see above
+		for _, f := range []fault{noFault, oneDown, oneLate} {
 			running.Go(func() {
 				t.Run(fmt.Sprintf("%s, %s", s.name, f), func(t *testing.T) {
 					newNetwork(t, shared, s.members, f).run(s.changes)
@@ -88,9 +89,9 @@ func (n *network) run(changes []change) {
 	awaitNextRound()
 	n.start(n.members()...)
 	first := nextRound()
-	n.awaitRound(first) // a past for the nodes that join
+	n.awaitRound(first) // history for the joining nodes to fetch
 	n.awaitMesh()
-	n.awaitCalm()
+	n.awaitNoAlarms()
 	n.watch(n.nodes...)
 	if n.fault == oneDown {
 		n.kill(n.faulty())
@@ -105,7 +106,7 @@ func (n *network) run(changes []change) {
 		n.start(n.faulty())
 		n.watch(n.faulty())
 	}
-	n.awaitCalm()
+	n.awaitNoAlarms()
 	n.audit(first, nextRound())
 }
 
@@ -114,7 +115,7 @@ func (n *network) run(changes []change) {
 func (n *network) apply(c change) {
 	outcome := n.org.change(c.flags, time.Now().Add(notice))
 	n.t.Logf("%s from %s", c.flags, outcome.FirstRound.Format(time.TimeOnly))
-	n.deliverRoster(n.punctual()...)
+	n.deliverRoster(n.upToDate()...)
 	for _, added := range outcome.Added {
 		joining := n.add(added.Name)
 		n.start(joining)
@@ -135,17 +136,17 @@ func (n *network) apply(c change) {
 		n.awaitRound(outcome.FirstRound.Add(interval))
 		n.awaitWarning("roster")
 		n.deliverRoster(n.faulty())
-		n.awaitCalm()
+		n.awaitNoAlarms()
 	}
 	n.awaitDisconnected(leaving)
 }
 
-// awaitAnnouncement waits until 'status' and the page show the change, and who does not know of it. They show
-// that only before its date.
+// awaitAnnouncement waits until 'status' and the page show the change, and which members don't have it. They show
+// this only before the change takes effect.
 func (n *network) awaitAnnouncement(c change, date time.Time) {
 	what := fmt.Sprintf("From %s, the quorum is %d of %d.", date.Format(time.RFC3339), c.quorum, c.members)
 	who := map[fault]string{
-		allWell: "All members have this change.",
+		noFault: "All members have this change.",
 		oneDown: "Offline: " + n.faulty().name + ".",
 		oneLate: "Missing this change: " + n.faulty().name + ".",
 	}[n.fault]
@@ -157,7 +158,7 @@ func (n *network) awaitAnnouncement(c change, date time.Time) {
 	n.t.Logf("%v before the date: %s", time.Until(date).Round(time.Second), who)
 }
 
-// awaitConnected checks that leaving members stay connected when the nodes have read the file.
+// awaitConnected checks that leaving members stay connected after the nodes have read the new roster.
 func (n *network) awaitConnected(leaving []*node) {
 	for _, member := range leaving {
 		n.await(member.name+" is connected before its last round", func() bool {
@@ -168,14 +169,14 @@ func (n *network) awaitConnected(leaving []*node) {
 
 func (n *network) awaitDisconnected(left []*node) {
 	for _, former := range left {
-		n.await(former.name+" is connected to no node, nor to the bootstrap node", func() bool {
+		n.await(former.name+" is disconnected from all nodes, including the bootstrap node", func() bool {
 			return !slices.ContainsFunc(n.cluster.Nodes, former.ConnectedTo)
 		})
 	}
 }
 
-// awaitNextRound gives a member that starts a whole round to connect. If it missed two of its first three
-// rounds, own_prices would warn.
+// awaitNextRound gives a starting member a whole round to connect. If it missed two of its first three rounds,
+// own_prices would warn.
 func awaitNextRound() { <-time.After(time.Until(nextRound())) }
 
 func nextRound() time.Time { return time.Now().UTC().Truncate(interval).Add(interval) }

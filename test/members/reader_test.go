@@ -16,15 +16,15 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// reader asks one node each second for its checks and for a price. It belongs to its own goroutine.
+// reader polls a node's checks and a price every second. Only its own goroutine may use it.
 type reader struct {
 	t        *testing.T
 	name     string
 	nodeURL  string
 	expected expectation
-	seen     *sightings
-	late     bool // its prices may lack the quorum that it does not know of
-	hasPrice bool // the node has answered with a price, so it must go on doing so
+	seen     *readerResults
+	late     bool // the node has an outdated roster, so its prices may miss the new quorum
+	hasPrice bool // once the node has returned a price, it must keep doing so
 }
 
 // startReader reads from a node until stop is called or the test ends.
@@ -83,7 +83,7 @@ func (r *reader) readPrice(ctx context.Context, pair string) error {
 	return err
 }
 
-// fetchProof returns the row in an answer of /v1/prices/latest.
+// fetchProof returns the row in a response from /v1/prices/latest.
 func fetchProof(ctx context.Context, nodeURL string, query url.Values) (string, error) {
 	var latest struct {
 		Proof json.RawMessage `json:"proof"`
@@ -92,10 +92,10 @@ func fetchProof(ctx context.Context, nodeURL string, query url.Values) (string, 
 	return string(latest.Proof), err
 }
 
-// fetchJSON reuses its connections, unlike api.Client. Thousands of closed ones would slow down the proxies
-// of other tests, which search the kernel's table of sockets.
-func fetchJSON(ctx context.Context, address string, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// fetchJSON reuses its connections, unlike api.Client. Thousands of closed connections would slow down the proxies of
+// other tests, which search the kernel's socket table.
+func fetchJSON(ctx context.Context, address string, result any) error {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, http.NoBody)
 	if err != nil {
@@ -113,25 +113,25 @@ func fetchJSON(ctx context.Context, address string, answer any) error {
 	if response.StatusCode != http.StatusOK {
 		return fmt.Errorf("get %s: %s: %s", address, response.Status, body)
 	}
-	return json.Unmarshal(body, answer)
+	return json.Unmarshal(body, result)
 }
 
-// sightings is what the readers of a network got: one entry for each node and second.
-type sightings struct {
+// readerResults collects what a network's readers received, with one entry per node and second.
+type readerResults struct {
 	mu     sync.Mutex // guards all fields while readers run
 	polls  int
 	alarms int
 	proofs []string
 }
 
-func (s *sightings) countChecks(alarms int) {
+func (s *readerResults) countChecks(alarms int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.polls++
 	s.alarms += alarms
 }
 
-func (s *sightings) addProof(row string) {
+func (s *readerResults) addProof(row string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.proofs = append(s.proofs, row)

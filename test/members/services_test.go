@@ -13,7 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
-// services is what all networks share.
+// services holds the processes that all networks share.
 type services struct {
 	program  string
 	postgres *postgrestest.Server
@@ -30,8 +30,8 @@ func startServices(t *testing.T) services {
 	}
 }
 
-// startPriceSource returns the URL of a process that replays prices. Within the test's own process the race
-// detector would make it too slow for thirty nodes that ask at once.
+// startPriceSource returns the URL of a process that replays prices. Inside the test's own process, the race detector
+// would make it too slow for concurrent requests from thirty nodes.
 func startPriceSource(t *testing.T, program string) string {
 	t.Helper()
 	command := exec.CommandContext(t.Context(), program, "replay-prices", "--json", "--addr", "127.0.0.1:0",
@@ -40,13 +40,13 @@ func startPriceSource(t *testing.T, program string) string {
 	out, err := command.StdoutPipe()
 	must(t, err)
 	must(t, command.Start())
-	t.Cleanup(func() { _ = command.Wait() }) // the end of the context has killed it
+	t.Cleanup(func() { _ = command.Wait() }) // killed through the context
 	var served struct {
 		URL string `json:"url"`
 	}
 	must(t, json.NewDecoder(out).Decode(&served))
-	if served.URL == "" { // nodes would ask the real exchanges
-		t.Fatal("replay-prices names no URL")
+	if served.URL == "" { // the nodes would query the real exchanges
+		t.Fatal("replay-prices printed an empty URL, want its address")
 	}
 	return served.URL
 }

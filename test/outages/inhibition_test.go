@@ -13,10 +13,11 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// inhibition has a cause and alerts that fire beside it, each as its name and labels.
+// inhibition is a root cause and other alerts that fire at the same time. Each alert is written as its name and
+// labels.
 type inhibition struct {
 	cause     string
-	explained []string
+	symptoms  []string
 	unrelated []string
 }
 
@@ -84,14 +85,13 @@ func inhibitions() []inhibition {
 	}}
 }
 
-// TestInhibition: a cause inhibits what it explains. It inhibits no other fault, and nothing in another
-// network or job.
-func TestInhibition(t *testing.T) {
+// A root cause must not inhibit an unrelated alert, or any alert in another network or job.
+func TestRootCauseInhibitsOnlyItsSymptoms(t *testing.T) {
 	t.Parallel()
 	a := startAlertmanager(t)
 	for _, c := range inhibitions() {
 		a.fire(t, c.cause, "network="+c.cause)
-		for _, alert := range c.explained {
+		for _, alert := range c.symptoms {
 			a.want(t, a.fire(t, alert, "network="+c.cause), "suppressed")
 			a.want(t, a.fire(t, alert, "network=beside "+c.cause+alert), "active")
 			if !strings.Contains(alert, "job=") {
@@ -101,14 +101,14 @@ func TestInhibition(t *testing.T) {
 		for _, alert := range c.unrelated {
 			network := "network=" + c.cause + " and " + alert
 			a.fire(t, c.cause, network)
-			a.want(t, a.fire(t, c.explained[0], network, "probe=true"), "suppressed") // so the cause has arrived
+			a.want(t, a.fire(t, c.symptoms[0], network, "probe=true"), "suppressed") // proves that the cause has arrived
 			a.want(t, a.fire(t, alert, network), "active")
 		}
 	}
 }
 
-// TestSourcesShareCall: a broken proxy makes all sources fail, minutes before NoPrices inhibits them.
-func TestSourcesShareCall(t *testing.T) {
+// A broken proxy makes all sources fail, minutes before NoPrices inhibits their alerts.
+func TestSourceAlertsShareOneNotification(t *testing.T) {
 	t.Parallel()
 	a := startAlertmanager(t)
 	for _, name := range []string{"coinbase", "kraken", "gemini"} {

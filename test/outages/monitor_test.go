@@ -23,59 +23,59 @@ import (
 )
 
 const (
-	deploy    = "../../deploy/"
-	startTime = 3 * time.Minute // of any process, on a busy machine
+	deploy       = "../../deploy/"
+	startTimeout = 3 * time.Minute // for any process, on a busy machine
 )
 
 type labels map[string]string
 
-// call is a notification that Alertmanager has sent.
-type call struct {
+// notification is a webhook request from Alertmanager.
+type notification struct {
 	at          time.Time
 	GroupLabels labels
 	Alerts      []struct{ Annotations labels }
 }
 
-// alertmanager is a real one, whose receivers are a server of the test.
+// alertmanager is a real Alertmanager that sends its notifications to a test server.
 type alertmanager struct {
 	addr string
 
-	mu    sync.Mutex // guards calls
-	calls []call
+	mu            sync.Mutex // guards notifications
+	notifications []notification
 }
 
 func startAlertmanager(t *testing.T) *alertmanager {
 	t.Helper()
 	a := &alertmanager{addr: freeAddr(t)}
 	pager := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		c := call{at: time.Now()}
+		c := notification{at: time.Now()}
 		if err := json.NewDecoder(r.Body).Decode(&c); err != nil {
-			t.Errorf("read a call: %v", err)
+			t.Errorf("decode a notification: %v", err)
 		}
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.calls = append(a.calls, c)
+		a.notifications = append(a.notifications, c)
 	}))
 	t.Cleanup(pager.Close)
-	folder := t.TempDir()
-	file := copyFile(t, "alertmanager/alertmanager.yml", folder,
+	dir := t.TempDir()
+	file := copyFile(t, "alertmanager/alertmanager.yml", dir,
 		"# webhook_configs:", "webhook_configs:",
 		"https://pager.example", pager.URL)
-	serve(t, a.addr, "alertmanager", "--config.file="+file, "--storage.path="+folder,
+	serve(t, a.addr, "alertmanager", "--config.file="+file, "--storage.path="+dir,
 		"--cluster.listen-address=")
 	return a
 }
 
-func (a *alertmanager) callsOf(network string) []call {
+func (a *alertmanager) notificationsFor(network string) []notification {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(a.calls), func(c call) bool {
-		isOfThisMachine := c.GroupLabels["alertname"] == "DiskLow"
-		return c.GroupLabels["network"] != network || isOfThisMachine
+	return slices.DeleteFunc(slices.Clone(a.notifications), func(c notification) bool {
+		isAboutTestMachine := c.GroupLabels["alertname"] == "DiskLow"
+		return c.GroupLabels["network"] != network || isAboutTestMachine
 	})
 }
 
-// prometheus is the URL of a real one.
+// prometheus is the URL of a real Prometheus server.
 type prometheus string
 
 // targets is an entry of static_configs.
@@ -86,44 +86,44 @@ type targets struct {
 
 func startPrometheus(t *testing.T, a *alertmanager, nodes, bootstrapNodes []targets) prometheus {
 	t.Helper()
-	folder := t.TempDir()
-	copyFile(t, "prometheus/alerts.yml", folder)
-	file := copyFile(t, "prometheus/prometheus.yml", folder,
+	dir := t.TempDir()
+	copyFile(t, "prometheus/alerts.yml", dir)
+	file := copyFile(t, "prometheus/prometheus.yml", dir,
 		"alertmanager:9093", a.addr,
 		`- targets: ["node1:9000", "node2:9000", "node3:9000", "node4:9000"]`, string(encode(t, nodes)),
 		`- targets: ["bootstrap:9000"]`, string(encode(t, bootstrapNodes)))
 	addr := freeAddr(t)
-	serve(t, addr, "prometheus", "--config.file="+file, "--storage.tsdb.path="+filepath.Join(folder, "data"))
+	serve(t, addr, "prometheus", "--config.file="+file, "--storage.tsdb.path="+filepath.Join(dir, "data"))
 	return prometheus("http://" + addr)
 }
 
-// query returns the labels of the series that an expression has now.
+// query evaluates an expression, and returns the labels of the resulting series.
 func (p prometheus) query(t *testing.T, expression string) (series []labels) {
 	t.Helper()
-	var answer struct {
+	var result struct {
 		Data struct{ Result []struct{ Metric labels } }
 	}
 	address := string(p) + "/api/v1/query?query=" + url.QueryEscape(expression)
-	must(t, request(t, http.MethodGet, address, nil, &answer))
-	for _, result := range answer.Data.Result {
-		series = append(series, result.Metric)
+	must(t, request(t, http.MethodGet, address, nil, &result))
+	for _, sample := range result.Data.Result {
+		series = append(series, sample.Metric)
 	}
 	return series
 }
 
-// copyFile copies a file of deploy/ to a folder, with replacements: old, new, old, new.
-func copyFile(t *testing.T, name, folder string, replacements ...string) string {
+// copyFile copies a file from deploy/ to a directory. replacements are pairs of an old and a new text.
+func copyFile(t *testing.T, name, dir string, replacements ...string) string {
 	t.Helper()
 	content, err := os.ReadFile(deploy + name)
 	must(t, err)
 	text := string(content)
 	for pair := range slices.Chunk(replacements, 2) {
 		if !strings.Contains(text, pair[0]) {
-			t.Fatalf("%s lacks %s", name, pair[0])
+			t.Fatalf("%s doesn't contain %q, which the test replaces", name, pair[0])
 		}
 		text = strings.ReplaceAll(text, pair[0], pair[1])
 	}
-	path := filepath.Join(folder, filepath.Base(name))
+	path := filepath.Join(dir, filepath.Base(name))
 	must(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
@@ -143,15 +143,15 @@ func serve(t *testing.T, addr, program string, arguments ...string) {
 		}
 	})
 	if err := command.Start(); err != nil {
-		t.Fatalf("%v; scripts/outages.sh gets the program", err)
+		t.Fatalf("%v; scripts/outages.sh installs the program", err)
 	}
-	cluster.Eventually(t, startTime, program+" is ready", func() bool {
+	cluster.Eventually(t, startTimeout, program+" is ready", func() bool {
 		return request(t, http.MethodGet, "http://"+addr+"/-/ready", nil, nil) == nil
 	})
 }
 
-// request sends a body of JSON, and reads the answer unless that is nil.
-func request(t *testing.T, method, address string, body []byte, answer any) error {
+// request sends a JSON body, and decodes the response into result unless that is nil.
+func request(t *testing.T, method, address string, body []byte, result any) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -166,10 +166,10 @@ func request(t *testing.T, method, address string, body []byte, answer any) erro
 	switch {
 	case response.StatusCode != http.StatusOK:
 		return fmt.Errorf("%s %s: %s", method, address, response.Status)
-	case answer == nil:
+	case result == nil:
 		return nil
 	}
-	return json.NewDecoder(response.Body).Decode(answer)
+	return json.NewDecoder(response.Body).Decode(result)
 }
 
 func freeAddr(t *testing.T) string {

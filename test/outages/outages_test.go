@@ -24,24 +24,24 @@ import (
 )
 
 const (
-	maxCalls  = 2
-	firstCall = 3 * time.Minute
-	// outlierCall is the deadline for an outlier, which must persist for three rounds and two minutes.
-	outlierCall = 5 * time.Minute
+	maxNotifications = 2
+	notifyDeadline   = 3 * time.Minute
+	// outlierDeadline is the deadline for an outlier, which must persist for three rounds and two minutes.
+	outlierDeadline = 5 * time.Minute
 	// maxRecovery outlasts a root cause's keep_firing_for and a group_interval.
 	maxRecovery = 8 * time.Minute
-	// ownNode ends the name of a network of which only one node is scraped.
+	// ownNode is appended to the name of a network in which only one node is scraped.
 	ownNode = ", one node scraped"
 )
 
-// outage happens to a network of its own: a bootstrap node and four members, with a quorum of three.
+// outage is a failure in a dedicated network: a bootstrap node and four members, with a quorum of three.
 type outage struct {
 	name       string
 	begin, end func(c *cluster.Cluster)
-	cause      string        // the alert that must be among the calls; empty: nobody must be called
-	ownCause   string        // the same for an operator who scrapes only the last member; empty: not tried
-	database   string        // its URL; empty: one of a server that stays up
-	deadline   time.Duration // for the first notification; the default is firstCall
+	cause      string        // the alert that must be sent; if empty, none may be
+	ownCause   string        // likewise for an operator who scrapes only the last member; not tested if empty
+	database   string        // the database URL; by default, a server that stays up
+	deadline   time.Duration // for the first notification; the default is notifyDeadline
 }
 
 func outages(t *testing.T, d *cluster.Database, keys []signing.Key) []outage {
@@ -53,7 +53,7 @@ func outages(t *testing.T, d *cluster.Database, keys []signing.Key) []outage {
 			}
 		}
 	}
-	answer := func(name string, status int) func(*cluster.Cluster) {
+	respondWith := func(name string, status int) func(*cluster.Cluster) {
 		return func(c *cluster.Cluster) { c.Break(name, source.Fault{Status: status}) }
 	}
 	const unavailable = http.StatusServiceUnavailable
@@ -69,14 +69,14 @@ func outages(t *testing.T, d *cluster.Database, keys []signing.Key) []outage {
 		{name: "quorum", cause: "QuorumLost", ownCause: "QuorumLost", begin: kill(1, 2), end: start},
 		{
 			name: "a source", cause: "SourceDown", ownCause: "SourceDown",
-			begin: answer("kraken", unavailable), end: answer("kraken", 0),
+			begin: respondWith("kraken", unavailable), end: respondWith("kraken", 0),
 		},
 		{
 			name: "the first source", cause: "NoPrices", ownCause: "NoPrices",
-			begin: answer("coinbase", unavailable), end: answer("coinbase", 0),
+			begin: respondWith("coinbase", unavailable), end: respondWith("coinbase", 0),
 		},
 		{
-			name: "outlier", cause: "SafetyMarginLow", ownCause: "SafetyMarginLow", deadline: outlierCall,
+			name: "outlier", cause: "SafetyMarginLow", ownCause: "SafetyMarginLow", deadline: outlierDeadline,
 			begin: func(c *cluster.Cluster) { makeOutlier(t, c.Nodes[1]) }, end: start,
 		},
 		{
@@ -110,11 +110,11 @@ func restartEach(t *testing.T, c *cluster.Cluster) {
 	}
 }
 
-// TestOutages takes an argument behind "-args --": -minutes. All networks share one Prometheus and one
-// Alertmanager, so an alert that inhibits another network's fails the test.
-func TestOutages(t *testing.T) { //nolint:paralleltest // it takes the whole machine
+// Set the length of the outages with "-args -- -minutes N". All networks share one Prometheus and one Alertmanager,
+// so the test also fails if an alert inhibits one in another network.
+func TestEachOutagePagesPromptlyWithItsCause(t *testing.T) { //nolint:paralleltest // it needs the whole machine
 	flags := flag.NewFlagSet("outages", flag.ContinueOnError)
-	minutes := flags.Float64("minutes", firstCall.Minutes(), "how long the outages last")
+	minutes := flags.Float64("minutes", notifyDeadline.Minutes(), "how long the outages last")
 	must(t, flags.Parse(flag.Args()))
 	length := time.Duration(*minutes * float64(time.Minute))
 
@@ -124,7 +124,7 @@ func TestOutages(t *testing.T) { //nolint:paralleltest // it takes the whole mac
 	a := startAlertmanager(t)
 	nodes, bootstrapNodes := targetsOf(list, networks)
 	p := startPrometheus(t, a, nodes, bootstrapNodes)
-	cluster.Eventually(t, startTime, "all targets are scraped", func() bool {
+	cluster.Eventually(t, startTimeout, "all targets are scraped", func() bool {
 		return len(p.query(t, "up == 1")) == countTargets(nodes)+countTargets(bootstrapNodes)
 	})
 
@@ -136,23 +136,23 @@ func TestOutages(t *testing.T) { //nolint:paralleltest // it takes the whole mac
 	for i, o := range list {
 		o.end(networks[i])
 	}
-	<-time.After(max(min(length/2, maxRecovery), time.Until(began.Add(outlierCall))))
+	<-time.After(max(min(length/2, maxRecovery), time.Until(began.Add(outlierDeadline))))
 
 	fmt.Fprint(t.Output(), "| Outage | Alerts fired | Notifications | Time to first notification |\n|---|---|---|---|\n")
 	for _, o := range list {
-		deadline := cmp.Or(o.deadline, firstCall)
+		deadline := cmp.Or(o.deadline, notifyDeadline)
 		report(t, o.name, o.cause, began, deadline, a, p)
 		if o.ownCause != "" {
 			report(t, o.name+ownNode, o.ownCause, began, deadline, a, p)
 		}
 	}
 	for _, failed := range p.query(t, `max_over_time(ALERTS{network=""}[1d])`) {
-		t.Errorf("an alert names no network: %v", failed)
+		t.Errorf("got the alert %v, want a network label on it", failed)
 	}
 }
 
-// startNetworks starts a network for each outage. Rounds and windows are short, so symptoms follow their
-// cause as closely as they can.
+// startNetworks starts a network for each outage. Rounds and flush windows are short, so that symptoms follow their
+// cause as closely as possible.
 func startNetworks(t *testing.T, list []outage, keys []signing.Key) (networks []*cluster.Cluster) {
 	t.Helper()
 	program := cluster.Build(t)
@@ -185,7 +185,7 @@ func startNetworks(t *testing.T, list []outage, keys []signing.Key) (networks []
 
 func awaitReady(t *testing.T, p *cluster.Process) {
 	t.Helper()
-	cluster.Eventually(t, startTime, p.URL+" is ready", func() bool {
+	cluster.Eventually(t, startTimeout, p.URL+" is ready", func() bool {
 		_, ready := p.Get("/readyz")
 		return ready
 	})
@@ -213,33 +213,33 @@ func countTargets(list []targets) (count int) {
 	return count
 }
 
-// report prints the row of a network, and checks its calls.
+// report prints a network's row of the table, and checks its notifications.
 func report(t *testing.T, network, cause string, began time.Time, deadline time.Duration, a *alertmanager, p prometheus) {
 	t.Helper()
-	calls := a.callsOf(network)
-	var called []string
-	for _, c := range calls {
-		called = append(called, c.GroupLabels["alertname"])
+	notifications := a.notificationsFor(network)
+	var notified []string
+	for _, c := range notifications {
+		notified = append(notified, c.GroupLabels["alertname"])
 		action := c.Alerts[0].Annotations["action"]
 		if !strings.Contains(action, "http://127.0.0.1:") {
-			t.Errorf("%s: the action names no instance: %s", network, action)
+			t.Errorf("%s: the action is %q, want it to name an instance", network, action)
 		}
 	}
 	first := "-"
-	if len(calls) > 0 {
-		waited := calls[0].at.Sub(began)
+	if len(notifications) > 0 {
+		waited := notifications[0].at.Sub(began)
 		first = fmt.Sprintf("%.0f s", waited.Seconds())
 		if waited < 0 || waited > deadline {
-			t.Errorf("%s: the first call came after %s", network, first)
+			t.Errorf("%s: the first notification came after %s, want between 0 and %s", network, first, deadline)
 		}
 	}
 	fmt.Fprintf(t.Output(), "| %s | %s | %s | %s |\n",
-		network, summary(p.fired(t, network)), summary(called), first)
-	if cause == "" && len(calls) > 0 {
-		t.Errorf("%s: calls %v, want none", network, called)
+		network, summary(p.fired(t, network)), summary(notified), first)
+	if cause == "" && len(notifications) > 0 {
+		t.Errorf("%s: got notifications %v, want none", network, notified)
 	}
-	if cause != "" && (len(calls) > maxCalls || !slices.Contains(called, cause)) {
-		t.Errorf("%s: calls %v, want %s and %d at most", network, called, cause, maxCalls)
+	if cause != "" && (len(notifications) > maxNotifications || !slices.Contains(notified, cause)) {
+		t.Errorf("%s: got notifications %v, want %s and at most %d in total", network, notified, cause, maxNotifications)
 	}
 }
 
