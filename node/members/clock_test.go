@@ -8,8 +8,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// tick lets a second pass, in which each of the given members may send a heartbeat whose timestamp is off by the
-// given amount. It returns node 0's view, with connections to the members in connected.
+// tick advances the time by a second, and delivers a heartbeat from each member in sent, with its timestamp off by
+// the given amount. It returns node 0's view, with connections to the members in connected.
 func (n *testNetwork) tick(sent map[int]time.Duration, connected ...int) members.Network {
 	n.t.Helper()
 	n.now = n.now.Add(time.Second)
@@ -23,17 +23,17 @@ func (n *testNetwork) tick(sent map[int]time.Duration, connected ...int) members
 	return n.Network(n.now, addresses)
 }
 
-// Members 0 to 2 have exact clocks. Member 3 lies about its own, and passes on heartbeats of members 1 and 2 at the
-// wrong time.
+// Members 0 to 2 have exact clocks. Member 3 misreports its own, and forwards the heartbeats of members 1 and 2 at
+// the wrong time.
 func TestDelayedAndReplayedHeartbeatsBlameNoHonestClock(t *testing.T) {
 	t.Parallel()
 	for name, attack := range map[string]struct {
-		off       time.Duration // of the faulty member's timestamps, and of those it passes on
+		off       time.Duration // the error in the faulty member's timestamps, and in those that it forwards
 		from      int           // the second in which it begins
 		connected []int         // these members' own heartbeats arrive on time, from the 14th second
 	}{
 		"held for six seconds":             {-6 * time.Second, 15, []int{1, 2, 3}},
-		"replayed to a node that starts":   {-time.Hour, 0, []int{1, 2, 3}},
+		"replayed to a starting node":      {-time.Hour, 0, []int{1, 2, 3}},
 		"replayed for an offline member":   {-6 * time.Second, 0, []int{2, 3}},
 		"delayed by the only peer":         {-6 * time.Second, 0, []int{3}},
 		"replayed from a corrected future": {time.Hour, 15, []int{1, 2, 3}},
@@ -88,7 +88,7 @@ func TestWrongClockAndItsCorrectionShowPromptly(t *testing.T) {
 	}
 }
 
-// Member 3 passes on member 1's heartbeats six seconds late.
+// Member 3 forwards member 1's heartbeats six seconds late.
 func TestDelayedHeartbeatsDoNotShowAsAClockOffset(t *testing.T) {
 	t.Parallel()
 	for name, connected := range map[string][]int{"connected": {1, 2, 3}, "not connected": {2, 3}} {

@@ -8,9 +8,10 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-func TestDuplicateKey(t *testing.T) {
+func TestDuplicateKeyIsDistinguishedFromRestart(t *testing.T) {
 	t.Parallel()
-	// A heartbeat is sent and arrives at the given number of seconds, from a process whose clock is ahead.
+	// beat describes a heartbeat in seconds: when its process started, when it was sent, when it arrives, and how far
+	// the sender's clock is ahead.
 	type beat struct{ started, sent, arrives, ahead int }
 	for name, test := range map[string]struct {
 		beats []beat
@@ -35,20 +36,20 @@ func TestDuplicateKey(t *testing.T) {
 				_ = n.Receive(n.now, sent[len(sent)-1])
 			}
 			if got := n.reportsDuplicate(); got != test.want {
-				t.Fatalf("reported as a duplicate: %t", got)
+				t.Fatalf("reported as a duplicate = %t, want %t", got, test.want)
 			}
 			if other := n.Duplicate(n.now, sent[1]); test.want != slices.Equal(other, sent[2]) {
-				t.Errorf("the second process is sent a heartbeat of %d bytes", len(other))
+				t.Errorf("Duplicate returned %d bytes, want the other process's heartbeat = %t", len(other), test.want)
 			}
 			if n.now = n.now.Add(61 * time.Second); n.reportsDuplicate() {
-				t.Error("still reported a minute after the last heartbeat")
+				t.Error("the duplicate is still reported 61 s after the last heartbeat, want it cleared")
 			}
 		})
 	}
 }
 
-// Only a heartbeat that was signed with this node's key, during this node's run, shows a second copy.
-func TestOwnKeyInUse(t *testing.T) {
+// Only a heartbeat that was signed with this node's key during its current run proves that a second copy is running.
+func TestNodeDetectsSecondCopyOfOwnKey(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
 	started := n.now
@@ -59,11 +60,11 @@ func TestOwnKeyInUse(t *testing.T) {
 	forged[len(forged)-2] ^= 1
 	for _, data := range [][]byte{previousRun, forged} {
 		if err := n.Receive(n.now, data); err == nil || n.reportsDuplicate() {
-			t.Fatalf("Receive: %v; reported as a duplicate: %t", err, n.reportsDuplicate())
+			t.Fatalf("old or forged heartbeat: error = %v, duplicate = %t; want an error and false", err, n.reportsDuplicate())
 		}
 	}
 	if err := n.Receive(n.now, n.heartbeat(0, 0, nil)); err == nil || !n.reportsDuplicate() {
-		t.Errorf("Receive: %v; reported as a duplicate: %t", err, n.reportsDuplicate())
+		t.Errorf("current heartbeat: error = %v, duplicate = %t; want an error and true", err, n.reportsDuplicate())
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// A member that speaks another protocol is not told to be silent as well.
-func TestForeignMembers(t *testing.T) {
+// A member with a different protocol or network sends no usable heartbeats. Only the incompatibility is reported.
+func TestIncompatibleMemberIsNotReportedOffline(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
 	bootstrap := signing.Address{1}
@@ -24,7 +24,7 @@ func TestForeignMembers(t *testing.T) {
 	n.SetForeign(foreign)
 	now := n.Network(n.now, nil).Problems
 	if len(now) != 2 || now[0].Kind != members.Protocol || now[1].Kind != members.Protocol {
-		t.Errorf("problems at once: %+v", now)
+		t.Errorf("initial problems = %+v, want two about the protocol", now)
 	}
 	var network members.Network
 	for range 8 {
@@ -42,7 +42,7 @@ func TestForeignMembers(t *testing.T) {
 	}
 	if len(network.Problems) != 3 || got[foreign[0].Text] != members.Protocol || got[foreign[1].Text] != members.Settings ||
 		got[foreign[2].Text] != members.Protocol {
-		t.Errorf("problems: %+v", network.Problems)
+		t.Errorf("problems = %+v, want one for each incompatible peer and no others", network.Problems)
 	}
 	for i, want := range [][]uint32{{2}, {3}, nil, {2}} {
 		if protocols := network.Members[i].Protocols; !slices.Equal(protocols, want) {
@@ -56,16 +56,16 @@ func TestForeignMembers(t *testing.T) {
 		}
 	}
 
-	n.SetForeign(nil) // they were upgraded, and their settings corrected
+	n.SetForeign(nil) // the members were upgraded, and their settings corrected
 	n.now = n.now.Add(15 * time.Second)
 	n.beat(nil)
 	if left := n.Network(n.now, nil).Problems; len(left) > 0 {
-		t.Errorf("problems that should be over: %+v", left)
+		t.Errorf("problems after the upgrade = %+v, want none", left)
 	}
 }
 
-// Anybody can come to an open network with any number of keys.
-func TestStrangersAreBounded(t *testing.T) {
+// Anybody can join an open network with any number of keys.
+func TestIncompatiblePeerProblemsAreCapped(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 1, true)
 	var foreign []members.Foreign
@@ -80,8 +80,8 @@ func TestStrangersAreBounded(t *testing.T) {
 	}
 }
 
-// Released nodes name no protocol in their heartbeats, and hostile ones may name any number.
-func TestProtocolsOfHeartbeats(t *testing.T) {
+// Released nodes list no protocols in their heartbeats, and hostile ones may list any number.
+func TestHeartbeatProtocolsAreDefaultedAndCapped(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
 	for i, named := range map[int][]uint32{1: nil, 2: {2, 3}, 3: slices.Repeat([]uint32{7}, 1000)} {
@@ -99,6 +99,6 @@ func TestProtocolsOfHeartbeats(t *testing.T) {
 	}
 	h, err := consensus.ReadHeartbeat(signing.NewDomain("test"), n.heartbeat(1, 0, nil))
 	if err != nil || !slices.Equal(h.Status.GetProtocols(), []uint32{2}) {
-		t.Errorf("this version's heartbeats name the protocols %d, %v", h.Status.GetProtocols(), err)
+		t.Errorf("this version's heartbeat lists the protocols %d (error: %v), want [2]", h.Status.GetProtocols(), err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// testNetwork has the keys of a roster and the Members of its first node.
+// testNetwork holds a roster's keys and the first node's Members.
 type testNetwork struct {
 	t      *testing.T
 	policy consensus.Policy
@@ -48,7 +48,7 @@ func newNetwork(t *testing.T, size int, open bool) *testNetwork {
 
 func (n *testNetwork) address(i int) signing.Address { return n.keys[i].Address() }
 
-// own returns what node i says of itself if all is well.
+// own returns the status that node i reports when it is healthy.
 func (n *testNetwork) own(i int) members.Own {
 	o := members.Own{
 		Started: n.now.Add(-time.Hour), Version: "2.0",
@@ -64,7 +64,7 @@ func (n *testNetwork) own(i int) members.Own {
 	return o
 }
 
-// heartbeat returns one of node i by a clock that is off.
+// heartbeat returns a heartbeat from node i, whose clock is off by the given amount.
 func (n *testNetwork) heartbeat(i int, off time.Duration, change func(*members.Own)) []byte {
 	n.t.Helper()
 	own := n.own(i)
@@ -78,7 +78,8 @@ func (n *testNetwork) heartbeat(i int, off time.Duration, change func(*members.O
 	return data
 }
 
-// beat has all nodes send a heartbeat, and the first node its own. change may change what a node says.
+// beat delivers a heartbeat from every other node, and has the first node create its own. change, if not nil, edits
+// each node's status.
 func (n *testNetwork) beat(change func(i int, o *members.Own)) {
 	n.t.Helper()
 	for i := range n.keys {
@@ -114,81 +115,81 @@ func (n *testNetwork) clockOf(i int) time.Duration {
 	n.t.Helper()
 	x := n.Network(n.now, nil).Members[i]
 	if x.ClockOffset == nil {
-		n.t.Fatalf("member %d was not heard of", i)
+		n.t.Fatalf("member %d has no clock offset, want one", i)
 	}
 	return time.Duration(*x.ClockOffset) * time.Millisecond
 }
 
-func TestHeartbeatReplacesLast(t *testing.T) {
+func TestNewestTimelyHeartbeatDecidesLiveness(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
 	first, second := n.heartbeat(1, 0, nil), n.heartbeat(1, time.Millisecond, nil)
 	far := n.heartbeat(1, 1000*time.Hour, nil)
 	n.want(second, nil)
 	n.want(first, consensus.ErrIgnored)  // replayed
-	n.want(second, consensus.ErrIgnored) // not later
-	n.want(far, consensus.ErrIgnored)    // taken, but not passed on: it is not alive
+	n.want(second, consensus.ErrIgnored) // not newer than the stored one
+	n.want(far, consensus.ErrIgnored)    // stored but not forwarded, because its timestamp isn't current
 	if n.Network(n.now, nil).Members[1].Alive {
-		t.Error("alive with a clock that is 1000 h ahead")
+		t.Error("with a clock that is 1000 h ahead: got a member that is alive, want it offline")
 	}
-	n.want(first, nil) // alive, and the last one is not
+	n.want(first, nil) // older than the stored one, but current
 	if !n.Network(n.now, nil).Members[1].Alive {
 		t.Error("after the clock was corrected: got a member that isn't alive, want it alive")
 	}
 	n.now = n.now.Add(45*time.Second + time.Millisecond)
 	if n.Network(n.now, nil).Members[1].Alive {
-		t.Error("alive three intervals after the last heartbeat")
+		t.Error("three intervals after the last heartbeat: got a member that is alive, want it offline")
 	}
 }
 
-func TestHeartbeatOfOthers(t *testing.T) {
+func TestReceiveDropsForeignOwnAndInvalidHeartbeats(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
 	stranger := newNetwork(t, 1, false)
 	n.want(stranger.heartbeat(0, 0, nil), consensus.ErrIgnored)
 	n.want(n.heartbeat(0, 0, nil), consensus.ErrIgnored) // this node's own
 	forged := n.heartbeat(1, 0, nil)
-	forged[len(forged)-1] ^= 1 // of the signature, the last field
+	forged[len(forged)-1] ^= 1 // corrupts the signature, which is the last field
 	n.want(forged, consensus.ErrRejected)
 	n.want([]byte("x"), consensus.ErrRejected)
 }
 
-func TestTwoHeartbeatsAnIntervalArePassedOn(t *testing.T) {
+func TestOnlyTwoHeartbeatsPerIntervalAreForwarded(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
-	passed := 0
-	for range 30 { // one a second, for two intervals
+	forwarded := 0
+	for range 30 { // one per second, for two intervals
 		n.now = n.now.Add(time.Second)
 		if n.Receive(n.now, n.heartbeat(1, 0, nil)) == nil {
-			passed++
+			forwarded++
 		}
 	}
-	if passed != 4 {
-		t.Errorf("passed on %d heartbeats in two intervals, want 4", passed)
+	if forwarded != 4 {
+		t.Errorf("forwarded %d heartbeats in two intervals, want 4", forwarded)
 	}
 	if off := n.clockOf(1); off != 0 {
-		t.Errorf("the last heartbeat was not taken: off by %s", off)
+		t.Errorf("clock offset = %s, want 0 from the last heartbeat", off)
 	}
 }
 
-func TestOpenNetworkIsBounded(t *testing.T) {
+func TestOpenNetworkTracksAtMost256Peers(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 300, true)
 	for i := 1; i < len(n.keys); i++ {
 		_ = n.Receive(n.now, n.heartbeat(i, 0, nil))
 	}
-	if heard := len(n.Network(n.now, nil).Members); heard != 257 {
-		t.Errorf("holds %d members, want 256 and itself", heard)
+	if tracked := len(n.Network(n.now, nil).Members); tracked != 257 {
+		t.Errorf("the node tracks %d members, want 256 and itself", tracked)
 	}
 	n.now = n.now.Add(10 * time.Minute)
-	n.want(n.heartbeat(299, 0, nil), nil) // takes the place of a member that is not alive
+	n.want(n.heartbeat(299, 0, nil), nil) // replaces an offline member
 	if !n.Writes(n.now, "store", 30*time.Second) {
-		t.Error("a node of an open network does not write")
+		t.Error("Writes = false in an open network, want true")
 	}
 }
 
-// Each window has one writer, whichever node is asked, and all get their turns.
-func TestWrites(t *testing.T) {
+// All nodes that share a database must agree on each window's writer, and each must get a fair share of the turns.
+func TestEachWindowHasOneWriterPerDatabase(t *testing.T) {
 	t.Parallel()
 	const window = 30 * time.Second
 	n := newNetwork(t, 5, false)
@@ -202,14 +203,14 @@ func TestWrites(t *testing.T) {
 		writers := 0
 		for i, node := range nodes {
 			for j := range n.keys {
-				// The last node is cut off from the store's others: it has another one.
+				// The last node has its own database.
 				data := n.heartbeat(j, 0, func(o *members.Own) {
 					if j == 4 {
 						o.Store = "its own"
 					}
 				})
 				if i != j && node.Receive(n.now, data) != nil {
-					t.Fatal("heartbeat refused")
+					t.Fatalf("node %d rejected node %d's heartbeat, want it accepted", i, j)
 				}
 			}
 			if i < 4 && node.Writes(n.now, "store", window) {
@@ -218,61 +219,62 @@ func TestWrites(t *testing.T) {
 			}
 		}
 		if writers != 1 || !nodes[4].Writes(n.now, "its own", window) {
-			t.Fatalf("%d nodes write in a window, and the one alone: %v", writers, nodes[4].Writes(n.now, "its own", window))
+			t.Fatalf("the shared database has %d writers, want 1; the node with its own writes = %v, want true",
+				writers, nodes[4].Writes(n.now, "its own", window))
 		}
 	}
 	if slices.Min(turns[:4]) < 25 {
-		t.Errorf("turns of 200 windows: %v", turns)
+		t.Errorf("turns in 200 windows = %v, want at least 25 for each of the first four nodes", turns)
 	}
-	n.now = n.now.Add(time.Hour) // nobody is alive any more
+	n.now = n.now.Add(time.Hour) // all heartbeats have expired
 	if !nodes[0].Writes(n.now, "store", window) {
-		t.Error("a member that knows of no other does not write")
+		t.Error("Writes = false when all other members are offline, want true")
 	}
 }
 
-func TestNonMemberWritesAlone(t *testing.T) {
+func TestNonMemberWritesOnlyToUnsharedDatabase(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
-	guest := members.New(n.policy, newNetwork(t, 1, false).address(0))
-	if !guest.Writes(n.now, "store", time.Minute) {
-		t.Error("a non-member whose store nobody shares does not write")
+	nonMember := members.New(n.policy, newNetwork(t, 1, false).address(0))
+	if !nonMember.Writes(n.now, "store", time.Minute) {
+		t.Error("Writes = false for a non-member with its own database, want true")
 	}
-	if err := guest.Receive(n.now, n.heartbeat(1, 0, nil)); err != nil {
+	if err := nonMember.Receive(n.now, n.heartbeat(1, 0, nil)); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 50 {
-		if guest.Writes(n.now.Add(time.Duration(i)*time.Second/2), "store", time.Second) {
-			t.Fatal("a non-member writes to a member's store")
+		if nonMember.Writes(n.now.Add(time.Duration(i)*time.Second/2), "store", time.Second) {
+			t.Fatal("Writes = true for a non-member that shares a member's database, want false")
 		}
 	}
 }
 
-func TestStoredUntil(t *testing.T) {
+func TestStoredUntilNeedsEnoughMembers(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
 	n.beat(func(i int, o *members.Own) { o.StoredUntil = consensus.Round(600 * i) })
 	if until, by := n.StoredUntil("store", 1); until != 1800 || by != n.address(3) {
-		t.Errorf("StoredUntil: %d by %s", until, by)
+		t.Errorf("StoredUntil with 1 member = %d by %s, want 1800 by %s", until, by, n.address(3))
 	}
-	// What two say, one liar can't.
+	// One faulty member can't advance the result if two must confirm it.
 	if until, by := n.StoredUntil("store", 2); until != 1200 || by != n.address(2) {
-		t.Errorf("StoredUntil of two: %d by %s", until, by)
+		t.Errorf("StoredUntil with 2 members = %d by %s, want 1200 by %s", until, by, n.address(2))
 	}
 	if until, _ := n.StoredUntil("store", 4); until != 0 {
-		t.Errorf("StoredUntil of more than there are: %d", until)
+		t.Errorf("StoredUntil with 4 of 3 other members = %d, want 0", until)
 	}
 	if until, _ := n.StoredUntil("another", 1); until != 0 {
-		t.Errorf("StoredUntil of a store that nobody has: %d", until)
+		t.Errorf("StoredUntil for an unknown database = %d, want 0", until)
 	}
 }
 
-func TestNetworkWithoutProblems(t *testing.T) {
+func TestHealthyNetworkReportsNoProblems(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
 	for range 5 {
 		n.beat(nil)
 		if problems := n.Network(n.now, nil).Problems; len(problems) > 0 {
-			t.Fatalf("problems: %+v", problems)
+			t.Fatalf("problems = %+v, want none", problems)
 		}
 		n.now = n.now.Add(15 * time.Second)
 	}
@@ -280,15 +282,16 @@ func TestNetworkWithoutProblems(t *testing.T) {
 	x := network.Members[2]
 	if !x.Alive || !x.Connected || network.Members[1].Connected || !slices.Equal(x.ConnectedTo, []int{0, 1, 3}) ||
 		!slices.Equal(x.Received, []int{16, 16, 16, 16}) || x.Store != "store" || x.Version != "2.0" {
-		t.Errorf("member: %+v", x)
+		t.Errorf("member 2 = %+v, want it alive, with the status it sent, and connected (unlike member 1: %t)",
+			x, network.Members[1].Connected)
 	}
 	if network.Clock.Offset == nil || *network.Clock.Offset != 0 || network.Clock.Compared != 3 {
-		t.Errorf("clock: %+v", network.Clock)
+		t.Errorf("clock = %+v, want an offset of 0 from 3 members", network.Clock)
 	}
 }
 
 // A missing connection is reported only if observations are lost because of it.
-func TestMissingConnection(t *testing.T) {
+func TestMissingConnectionIsReportedOnlyWithLoss(t *testing.T) {
 	t.Parallel()
 	for received, want := range map[int][]members.Kind{16: nil, 0: {members.Disconnected, members.Receives}} {
 		n := newNetwork(t, 4, false)
@@ -312,12 +315,12 @@ func TestMissingConnection(t *testing.T) {
 	}
 }
 
-func TestProblems(t *testing.T) {
+func TestEachFaultRaisesOneProblemUntilFixed(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		kind   members.Kind
 		change func(n *testNetwork, i int, o *members.Own)
-		want   string // of NAME1 and NAME2, the members 1 and 2
+		want   string // NAME1 and NAME2 stand for members 1 and 2
 	}{
 		{members.Settings, func(_ *testNetwork, i int, o *members.Own) {
 			if i == 1 {
@@ -360,20 +363,20 @@ func TestProblems(t *testing.T) {
 			if len(problems) != 1 || problems[0].Kind != test.kind || problems[0].Text != name.Replace(test.want) {
 				t.Errorf("problems: %+v, want %q", problems, name.Replace(test.want))
 			}
-			for range 2 { // all is well again
+			for range 2 { // the fault is fixed
 				n.beat(nil)
 				n.now = n.now.Add(15 * time.Second)
 			}
 			if problems := n.Network(n.now, nil).Problems; len(problems) > 0 {
-				t.Errorf("problems that should be over: %+v", problems)
+				t.Errorf("problems after the fix = %+v, want none", problems)
 			}
 		})
 	}
 }
 
-func TestSilentMembersAndWrongClocks(t *testing.T) {
+func TestOfflineMembersAndWrongClocksAreReported(t *testing.T) {
 	t.Parallel()
-	n := newNetwork(t, 6, false) // 3 never speaks, 4 has a wrong clock, 5 falls silent
+	n := newNetwork(t, 6, false) // member 3 is never online, 4 has a wrong clock, and 5 goes offline
 	var problems []members.Problem
 	for i := range 8 {
 		own := n.own(0)
@@ -388,7 +391,7 @@ func TestSilentMembersAndWrongClocks(t *testing.T) {
 		}
 		problems = n.Network(n.now, []signing.Address{n.address(4)}).Problems
 		if i < 1 && len(problems) > 0 {
-			t.Errorf("problems at once: %+v", problems)
+			t.Errorf("problems after the first heartbeat = %+v, want none yet", problems)
 		}
 		n.now = n.now.Add(15 * time.Second)
 	}
@@ -401,7 +404,7 @@ func TestSilentMembersAndWrongClocks(t *testing.T) {
 	}
 	for _, p := range problems {
 		if !slices.Contains(want[p.Kind], p.Text) {
-			t.Errorf("problem: %+v", p)
+			t.Errorf("got the problem %+v, want one of %q", p, want[p.Kind])
 		}
 	}
 	if len(problems) != 3 {
@@ -409,8 +412,8 @@ func TestSilentMembersAndWrongClocks(t *testing.T) {
 	}
 }
 
-// The node's own clock is the wrong one if most others agree.
-func TestOwnClockIsWrong(t *testing.T) {
+// All other members are nine seconds ahead, so the node concludes that its own clock is behind.
+func TestOwnClockIsBlamedIfOthersAgree(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
 	var network members.Network
@@ -426,24 +429,24 @@ func TestOwnClockIsWrong(t *testing.T) {
 		n.now = n.now.Add(15 * time.Second)
 	}
 	if network.Clock.Offset == nil || *network.Clock.Offset != -9000 {
-		t.Fatalf("clock: %+v", network.Clock)
+		t.Fatalf("clock = %+v, want an offset of -9000 ms", network.Clock)
 	}
 	if len(network.Problems) != 1 || network.Problems[0].Members[0] != n.address(0) {
-		t.Errorf("problems: %+v", network.Problems)
+		t.Errorf("problems = %+v, want one about this node", network.Problems)
 	}
 }
 
-// fullOpenNetwork returns an open network whose first node has no room for the last one. Members 1 to 256
-// have long been silent: 100 to 199 for the longest time.
+// fullOpenNetwork returns an open network whose first node has no room for the last one. Members 1 to 256 have been
+// offline for an hour, and 100 to 199 for the longest.
 func fullOpenNetwork(t *testing.T) *testNetwork {
 	t.Helper()
 	n := newNetwork(t, 258, true)
 	for i := 1; i <= 256; i++ {
-		heard := n.now
+		when := n.now
 		if i/100 == 1 {
-			heard = heard.Add(-time.Second)
+			when = when.Add(-time.Second)
 		}
-		if err := n.Receive(heard, n.heartbeat(i, 0, nil)); err != nil {
+		if err := n.Receive(when, n.heartbeat(i, 0, nil)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -451,15 +454,15 @@ func fullOpenNetwork(t *testing.T) *testNetwork {
 	return n
 }
 
-func TestLongestSilentMemberMakesRoom(t *testing.T) {
+func TestLongestOfflineMemberIsEvictedFirst(t *testing.T) {
 	t.Parallel()
 	n := fullOpenNetwork(t)
 	n.want(n.heartbeat(257, 0, nil), nil)
 	list := n.Network(n.now, nil).Members
 	for i := range n.keys {
-		held := slices.ContainsFunc(list, func(m members.Member) bool { return m.Address == n.address(i) })
-		if held != (i != 100) {
-			t.Errorf("member %d is held: %t", i, held)
+		tracked := slices.ContainsFunc(list, func(m members.Member) bool { return m.Address == n.address(i) })
+		if tracked != (i != 100) {
+			t.Errorf("member %d is tracked = %t, want only member 100 to be evicted", i, tracked)
 		}
 	}
 }
@@ -470,13 +473,14 @@ func TestForgedHeartbeatDisplacesNobody(t *testing.T) {
 	forged := n.heartbeat(257, 0, nil)
 	forged[len(forged)-1] ^= 1
 	n.want(forged, consensus.ErrRejected)
-	if held := len(n.Network(n.now, nil).Members); held != 257 {
-		t.Errorf("holds %d members, want 256 and itself", held)
+	if tracked := len(n.Network(n.now, nil).Members); tracked != 257 {
+		t.Errorf("the node tracks %d members, want 256 and itself", tracked)
 	}
 }
 
-// Of more problems than are shown, each call finds the same ones. Otherwise some never last long enough.
-func TestTooManyProblems(t *testing.T) {
+// If there are more problems than the limit, each call must select the same ones. Otherwise some would never last
+// long enough to be reported.
+func TestCappedProblemListIsStable(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 31, false)
 	n.beat(func(i int, o *members.Own) {
@@ -493,7 +497,7 @@ func TestTooManyProblems(t *testing.T) {
 }
 
 // Two peers may have the same short name, and so the same text.
-func TestOrderOfEqualProblems(t *testing.T) {
+func TestEqualProblemsAreOrderedByAddress(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 20, false)
 	var foreign []members.Foreign
@@ -506,6 +510,6 @@ func TestOrderOfEqualProblems(t *testing.T) {
 		got = append(got, p.Members...)
 	}
 	if !slices.Equal(got, n.policy.Roster[1:]) {
-		t.Errorf("problems are not ordered by address: %v", got)
+		t.Errorf("members in the problems = %v, want %v", got, n.policy.Roster[1:])
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// withFiles returns nodes that have exchanged heartbeats. Each has a file with all members, a quorum of 3,
-// and its own further lines. In these, {1} and {2} are the next two rounds.
+// withFiles returns nodes that have exchanged heartbeats. Each has a roster file with all members and a quorum of 3,
+// followed by its own lines. In those, {1} and {2} stand for the next two rounds.
 func (n *testNetwork) withFiles(files ...string) []*members.Members {
 	n.t.Helper()
 	dates := strings.NewReplacer(
@@ -36,15 +36,15 @@ func (n *testNetwork) withFiles(files ...string) []*members.Members {
 			n.t.Fatal(err)
 		}
 		for _, receiver := range nodes {
-			_ = receiver.Receive(n.now, data) // it ignores its own
+			_ = receiver.Receive(n.now, data) // a node ignores its own heartbeat
 		}
 	}
 	return nodes
 }
 
-// From the round of a change on, each window has one writer, and none that is outvoted. No heartbeat of that
-// round is needed.
-func TestOutvoted(t *testing.T) {
+// From the round of a change on, each window must have exactly one writer, which isn't outvoted. The heartbeats from
+// before the change are enough to decide that.
+func TestOutvotedNodeNeverWrites(t *testing.T) {
 	t.Parallel()
 	const (
 		raised  = "quorum=4 from={1}"
@@ -79,14 +79,16 @@ func TestOutvoted(t *testing.T) {
 				}
 			}
 			if !slices.Equal(outvoted, test.outvoted) || len(writers) != 1 || slices.Contains(outvoted, writers[0]) {
-				t.Fatalf("%s, after %d s: %v are outvoted, %v write", name, second, outvoted, writers)
+				t.Fatalf("%s, after %d s: outvoted = %v, writers = %v; want %v outvoted and one other writer",
+					name, second, outvoted, writers, test.outvoted)
 			}
 		}
 	}
 }
 
-// A heartbeat may be older than two changes. A node that knows only of the first is outvoted at the second.
-func TestOutvotedAtSecondDate(t *testing.T) {
+// The last heartbeats predate two changes. A node that has only the first change is outvoted when the second takes
+// effect.
+func TestNodeIsOutvotedAtFirstChangeItMissed(t *testing.T) {
 	t.Parallel()
 	const first = "quorum=2 from={1}"
 	const both = first + "\nquorum=4 from={2}"
@@ -94,13 +96,14 @@ func TestOutvotedAtSecondDate(t *testing.T) {
 	late := n.withFiles(first, both, both, both)[0]
 	for after, want := range map[time.Duration]bool{9 * time.Second: false, 10 * time.Second: true} {
 		if got := late.Network(n.now.Add(after), nil).Roster.Outvoted; got != want {
-			t.Errorf("after %v it is outvoted: %v", after, got)
+			t.Errorf("after %v: Outvoted = %v, want %v", after, got, want)
 		}
 	}
 }
 
-// The others disconnect a late node that the change removes. Other silent members keep no node from writing.
-func TestOutvotedBySilentMembers(t *testing.T) {
+// If a change removes a node that doesn't have it, the others disconnect, so their last heartbeats must still count.
+// In all other cases, offline members must not stop a node from writing.
+func TestOfflineMembersOutvoteOnlyStaleRoster(t *testing.T) {
 	t.Parallel()
 	const (
 		raised  = "quorum=4 from={1}"
@@ -120,13 +123,13 @@ func TestOutvotedBySilentMembers(t *testing.T) {
 		n := newNetwork(t, 4, false)
 		node := n.withFiles(test.files...)[0]
 		if got := node.Writes(n.now.Add(time.Hour), "store", time.Second); got != test.writes {
-			t.Errorf("%s: it writes: %v", name, got)
+			t.Errorf("%s: Writes = %v, want %v", name, got, test.writes)
 		}
 	}
 }
 
-// A node that has just started waits for the heartbeats of the others, but not for ever.
-func TestWaitsForVotes(t *testing.T) {
+// A node that has just started waits up to 30 seconds for the other members' heartbeats.
+func TestStartingNodeWaitsForHeartbeatsBeforeWriting(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
 	alone := n.withFiles("")[0]
@@ -135,13 +138,13 @@ func TestWaitsForVotes(t *testing.T) {
 	}
 	for after, want := range map[time.Duration]bool{29 * time.Second: false, 30 * time.Second: true} {
 		if got := alone.Writes(n.now.Add(after), "store", time.Second); got != want {
-			t.Errorf("after %v it writes: %v", after, got)
+			t.Errorf("after %v: Writes = %v, want %v", after, got, want)
 		}
 	}
 }
 
-// Long before a change, all nodes name the one that lacks it.
-func TestLateNodeIsNamed(t *testing.T) {
+// Long before a change takes effect, every node must name the member that doesn't have it.
+func TestNodeMissingRosterChangeIsNamed(t *testing.T) {
 	t.Parallel()
 	const change = "quorum=4 from=2100-01-01T00:00:00Z"
 	n := newNetwork(t, 5, false)
@@ -152,7 +155,7 @@ func TestLateNodeIsNamed(t *testing.T) {
 		problems := node.Network(n.now.Add(15*time.Second), nil).Problems
 		if len(problems) != 1 || !strings.HasPrefix(problems[0].Text, late) ||
 			!strings.Contains(problems[0].Text, "is missing the roster change at 2100-01-01T00:00:00Z") {
-			t.Errorf("node %d: %+v", i, problems)
+			t.Errorf("node %d: problems = %+v, want one saying that %s is missing the change", i, problems, late)
 		}
 	}
 	want := []string{
@@ -161,7 +164,7 @@ func TestLateNodeIsNamed(t *testing.T) {
 		"Offline: " + n.address(4).Short() + ".",
 	}
 	if got := nodes[1].Network(n.now, nil).Roster.Sentences(); !slices.Equal(got, want) {
-		t.Errorf("%q, want %q", got, want)
+		t.Errorf("Sentences = %q, want %q", got, want)
 	}
 }
 
@@ -185,18 +188,19 @@ func TestNamesFollowRoster(t *testing.T) {
 	network := node.Network(n.now.Add(time.Minute), nil)
 	for _, m := range network.Members {
 		if (m.Name == "bravo") != (m.Address == n.address(1)) {
-			t.Errorf("%s is named %q", m.Address, m.Name)
+			t.Errorf("%s is named %q, want only %s to be named bravo", m.Address, m.Name, n.address(1))
 		}
 	}
 	if p := network.Problems; len(p) != 1 || !strings.HasPrefix(p[0].Text, "bravo is offline") {
-		t.Errorf("problems: %+v", p)
+		t.Errorf("problems = %+v, want only that bravo is offline", p)
 	}
 	if got := network.RosterSentences(); !slices.Contains(got, "Joining: charlie.") {
-		t.Errorf("sentences: %q", got)
+		t.Errorf("RosterSentences = %q, want charlie to be joining", got)
 	}
 }
 
-// withDates returns node i with a quorum of 1, and with some words behind the address of node 1.
+// withDates returns node i with a roster of nodes 0 and 1, a quorum of 1, and any further lines. dates is appended to
+// node 1's line.
 func (n *testNetwork) withDates(i int, dates string, lines ...string) *members.Members {
 	n.t.Helper()
 	lines = append(lines, "quorum=1", n.address(0).String(), n.address(1).String()+" "+dates)
@@ -209,7 +213,7 @@ func (n *testNetwork) withDates(i int, dates string, lines ...string) *members.M
 	return members.New(policy, n.address(i))
 }
 
-// deliver gives a node the heartbeat of node 1, whose clock may be ahead.
+// deliver sends node 1's heartbeat from one node to another. The sender's clock may be ahead.
 func (n *testNetwork) deliver(from, to *members.Members, ahead time.Duration) {
 	n.t.Helper()
 	data, err := from.Heartbeat(n.now.Add(ahead), n.keys[1], new(n.own(1)))
@@ -221,8 +225,9 @@ func (n *testNetwork) deliver(from, to *members.Members, ahead time.Duration) {
 	}
 }
 
-// A coming member sends heartbeats, but has no turn, no vote, and no say about what is stored.
-func TestComingMemberHasNoSay(t *testing.T) {
+// A member that joins in the future sends heartbeats. It gets no turn to write and no vote on the roster, and its
+// claims about stored prices don't count.
+func TestFutureMemberDoesNotAffectWriting(t *testing.T) {
 	t.Parallel()
 	const coming = "from=2100-01-01T00:00:00Z"
 	for _, own := range []string{"", "quorum=2 from=2000-01-01T00:00:00Z"} {
@@ -231,17 +236,17 @@ func TestComingMemberHasNoSay(t *testing.T) {
 		n.deliver(n.withDates(1, coming, own), node, 0)
 		for second := range 40 {
 			if !node.Writes(n.now.Add(time.Duration(second)*time.Second), "store", time.Second) {
-				t.Fatalf("%q: the only member has no turn after %d s", own, second)
+				t.Fatalf("%q: the only member has Writes = false after %d s, want true", own, second)
 			}
 		}
 		if _, by := node.StoredUntil("store", 1); by == n.address(1) {
-			t.Errorf("%q: its word on the store counts", own)
+			t.Errorf("%q: StoredUntil relies on the future member, want its claim ignored", own)
 		}
 	}
 }
 
-// Nodes with the same file agree, though the change has begun by only one of their clocks.
-func TestSameFileByOtherClock(t *testing.T) {
+// Nodes with the same roster file agree, even if the change has taken effect on only one of their clocks.
+func TestClockSkewAtChangeOutvotesNobody(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 2, false)
 	raised := "quorum=2 from=" + n.now.UTC().Format(time.RFC3339)
@@ -249,12 +254,12 @@ func TestSameFileByOtherClock(t *testing.T) {
 	node := n.withDates(0, "", raised)
 	n.deliver(n.withDates(1, "", raised), node, 4*time.Second)
 	if node.Network(n.now, nil).Roster.Outvoted {
-		t.Error("it is outvoted")
+		t.Error("Outvoted = true with identical roster files, want false")
 	}
 }
 
-// A list with the same quorum but other members is another roster.
-func TestListWithOtherMembers(t *testing.T) {
+// A signer list with the same quorum but different members counts as a different roster.
+func TestSignerListWithOtherMembersIsReported(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 2, false)
 	node := n.withDates(0, "")
@@ -265,11 +270,11 @@ func TestListWithOtherMembers(t *testing.T) {
 	node.Network(n.now, nil)
 	problems := node.Network(n.now.Add(15*time.Second), nil).Problems
 	if len(problems) != 1 || problems[0].Kind != members.OtherRoster {
-		t.Errorf("%+v", problems)
+		t.Errorf("problems = %+v, want one about a different roster", problems)
 	}
 }
 
-// The heartbeat of a former member is forgotten.
+// A former member's last heartbeat is dropped once the allowed clock skew has passed.
 func TestFormerMemberIsForgotten(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 2, false)
@@ -282,7 +287,7 @@ func TestFormerMemberIsForgotten(t *testing.T) {
 			t.Fatal(err)
 		}
 		if clocks := node.Network(now, nil).Clock.Compared; clocks != 1-forgotten {
-			t.Errorf("at %v it knows %d other clocks", now, clocks)
+			t.Errorf("at %v: compared %d other clocks, want %d", now, clocks, 1-forgotten)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// spellings returns the addresses in each letter case that the examples take.
+// spellings returns the addresses in each letter case that the examples accept.
 func spellings(addresses []signing.Address) map[string][]string {
 	all := map[string][]string{}
 	for _, a := range addresses {
@@ -24,13 +24,13 @@ func spellings(addresses []signing.Address) map[string][]string {
 
 const validAddress = "0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed"
 
-// malformed returns addresses with typing errors. Only the checksum shows the last one.
+// malformed returns addresses with typos. Only the checksum reveals the last one.
 func malformed() []string {
 	cut := validAddress[:41]
 	return []string{"0x", "0X12", cut, validAddress + "0", validAddress + ",", cut + "g", cut + "e"}
 }
 
-func TestAddressesInAnyCase(t *testing.T) {
+func TestVerifierAcceptsAddressesInAnyCase(t *testing.T) {
 	t.Parallel()
 	network := storetest.FixedNetwork(t, "acme", 3, 3)
 	row := network.Certify(t, 60, 3000).Row("acme", "ETH-USD")
@@ -40,22 +40,22 @@ func TestAddressesInAnyCase(t *testing.T) {
 			err = verifier.Verify(&row)
 		}
 		if err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want the row to verify", name, err)
 		}
 		verifier, err = newVerifier([]string{args[0], args[1], validAddress}, 3)
 		if err != nil || verifier.Verify(&row) == nil {
-			t.Errorf("%s: want the signature of a stranger not to count; error: %v", name, err)
+			t.Errorf("%s: want a row with a non-member's signature to fail verification (setup error: %v)", name, err)
 		}
 	}
 }
 
-func TestMalformedAddress(t *testing.T) {
+func TestVerifierRejectsMalformedAddress(t *testing.T) {
 	t.Parallel()
 	for _, wrong := range malformed() {
 		for _, args := range [][]string{{wrong}, {validAddress, wrong}} {
 			_, err := newVerifier(args, 1)
 			if err == nil || !strings.Contains(err.Error(), `"`+wrong+`" is not an address`) {
-				t.Errorf("%v: %v", args, err)
+				t.Errorf("newVerifier(%q): got error %v, want one that names %q", args, err, wrong)
 			}
 		}
 	}

@@ -16,11 +16,11 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// The examples in Go and JavaScript count each row by the lines for its round.
-func TestDatedRoster(t *testing.T) {
+// The Go and JavaScript examples must verify each row against the members and quorum that applied in its round.
+func TestExamplesApplyRosterOfEachRound(t *testing.T) {
 	t.Parallel()
-	folder := installJS(t)
-	path := filepath.Join(folder, "roster.txt")
+	dir := installJS(t)
+	path := filepath.Join(dir, "roster.txt")
 	network := storetest.FixedNetwork(t, "acme", 3, 3)
 	text := fmt.Sprintf(`quorum=2 from=1970-01-01T00:05Z
 quorum=3
@@ -38,28 +38,27 @@ quorum=4 from=1970-01-01T01:06:00+01:00
 		t.Fatal(err)
 	}
 	byMinute := map[consensus.Round]bool{1: false, 2: true, 3: true, 4: false, 5: true, 6: false}
-	for minute, holds := range byMinute {
+	for minute, valid := range byMinute {
 		row := network.Certify(t, 60*minute, 3000).Row("acme", "ETH-USD")
-		if err := verifier.Verify(&row); (err == nil) != holds {
-			t.Errorf("Go, minute %d: %v", minute, err)
+		if err := verifier.Verify(&row); (err == nil) != valid {
+			t.Errorf("Go, minute %d: got error %v, want valid = %t", minute, err, valid)
 		}
 		line, err := json.Marshal(row)
 		if err != nil {
 			t.Fatal(err)
 		}
-		check := exec.CommandContext(t.Context(), "node", filepath.Join(folder, "check.mjs"), "acme", "1", path)
+		check := exec.CommandContext(t.Context(), "node", filepath.Join(dir, "check.mjs"), "acme", "1", path)
 		check.Stdin = bytes.NewReader(line)
-		if out, err := check.CombinedOutput(); (err == nil) != holds {
-			t.Errorf("JavaScript, minute %d: %v, %s", minute, err, out)
+		if out, err := check.CombinedOutput(); (err == nil) != valid {
+			t.Errorf("JavaScript, minute %d: got error %v, want valid = %t\n%s", minute, err, valid, out)
 		}
 	}
 	if _, err := newVerifier(strings.Fields(text), 1); err == nil {
-		t.Error("the words of a roster count as addresses")
+		t.Error("newVerifier accepted a roster file's words as arguments, want an error")
 	}
 }
 
-// The example in JavaScript takes and refuses the same addresses as the one in Go.
-func TestAddressesInJS(t *testing.T) {
+func TestJSExampleParsesAddressesLikeGo(t *testing.T) {
 	t.Parallel()
 	script := filepath.Join(installJS(t), "check.mjs")
 	network := storetest.FixedNetwork(t, "acme", 3, 3)
@@ -75,29 +74,29 @@ func TestAddressesInJS(t *testing.T) {
 	}
 	for name, args := range spellings(network.Roster) {
 		if out, err := check(args...); err != nil {
-			t.Errorf("%s: %v\n%s", name, err, out)
+			t.Errorf("%s: got %v, want the row to verify\n%s", name, err, out)
 		}
 	}
 	for _, wrong := range malformed() {
 		for _, args := range [][]string{{wrong}, {validAddress, wrong}} {
 			if out, err := check(args...); err == nil || !strings.Contains(out, `"`+wrong+`" is not an address`) {
-				t.Errorf("%v: %v\n%s", args, err, out)
+				t.Errorf("check.mjs %q: got error %v, want one that names %q:\n%s", args, err, wrong, out)
 			}
 		}
 	}
 }
 
-// installJS returns a folder with the example in JavaScript and its modules.
+// installJS returns a directory with the JavaScript example and its modules.
 func installJS(t *testing.T) string {
 	t.Helper()
-	folder := t.TempDir()
-	if err := os.CopyFS(folder, os.DirFS("../js")); err != nil {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("../js")); err != nil {
 		t.Fatal(err)
 	}
 	install := exec.CommandContext(t.Context(), "npm", "ci", "--ignore-scripts", "--silent")
-	install.Dir = folder
+	install.Dir = dir
 	if out, err := install.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("npm ci: %v\n%s", err, out)
 	}
-	return folder
+	return dir
 }
