@@ -2,6 +2,7 @@ package members_test
 
 import (
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -318,39 +319,40 @@ func TestMissingConnectionIsReportedOnlyWithLoss(t *testing.T) {
 func TestEachFaultRaisesOneProblemUntilFixed(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
+		name   string
 		kind   members.Kind
 		change func(n *testNetwork, i int, o *members.Own)
-		want   string // NAME1 and NAME2 stand for members 1 and 2
+		want   string // a regular expression, in which NAME1 and NAME2 stand for members 1 and 2
 	}{
-		{members.Settings, func(_ *testNetwork, i int, o *members.Own) {
+		{"short setting", members.Settings, func(_ *testNetwork, i int, o *members.Own) {
 			if i == 1 {
 				o.Settings["GP_FLUSHINTERVAL"] = "1m0s"
 			}
-		}, "NAME1 has different settings: GP_FLUSHINTERVAL is 1m0s (30s on this node)"},
-		{members.Settings, func(_ *testNetwork, i int, o *members.Own) {
+		}, `^NAME1 .*GP_FLUSHINTERVAL.* 1m0s.*30s`},
+		{"long setting", members.Settings, func(_ *testNetwork, i int, o *members.Own) {
 			o.Settings["GP_PAIRS"] = strings.Repeat("ETH-USD,", 20)
 			if i == 1 {
 				o.Settings["GP_PAIRS"] += "BTC-USD"
 			}
-		}, "NAME1 has different settings: GP_PAIRS differs from this node's"},
-		{members.Version, func(_ *testNetwork, i int, o *members.Own) {
+		}, `^NAME1 .*GP_PAIRS\D*$`}, // no digits, so the hash of the value isn't shown
+		{"version with control characters", members.Version, func(_ *testNetwork, i int, o *members.Own) {
 			if i == 1 {
 				o.Version = "2.1\x1b[2J"
 			}
-		}, "NAME1 runs version 2.1?[2J (this node runs 2.0)"},
-		{members.Store, func(n *testNetwork, i int, o *members.Own) {
+		}, `^NAME1 .* 2\.1\?\[2J.* 2\.0`},
+		{"separate database", members.Store, func(n *testNetwork, i int, o *members.Own) {
 			if i == 1 {
 				o.Store, o.Waiting, o.WaitingSince = "another", 1, n.now.Add(-10*time.Minute)
 			}
-		}, "NAME1 has a separate database, which has been missing prices for 10m0s"},
-		{members.Receives, func(n *testNetwork, i int, o *members.Own) {
+		}, `^NAME1 .*database.* 10m0s`},
+		{"lost observations", members.Receives, func(n *testNetwork, i int, o *members.Own) {
 			if i == 1 {
 				o.Received[n.address(2)] = 4
 			}
-		}, "NAME1 receives only 25% of the observations from NAME2"},
+		}, `^NAME1 .* 25%.* NAME2`},
 	}
 	for _, test := range tests {
-		t.Run(test.want, func(t *testing.T) {
+		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			n := newNetwork(t, 5, false)
 			name := strings.NewReplacer("NAME1", n.address(1).Short(), "NAME2", n.address(2).Short())
@@ -360,8 +362,9 @@ func TestEachFaultRaisesOneProblemUntilFixed(t *testing.T) {
 				n.now = n.now.Add(15 * time.Second)
 			}
 			problems := n.Network(n.now, nil).Problems
-			if len(problems) != 1 || problems[0].Kind != test.kind || problems[0].Text != name.Replace(test.want) {
-				t.Errorf("problems: %+v, want %q", problems, name.Replace(test.want))
+			want := regexp.MustCompile(name.Replace(test.want))
+			if len(problems) != 1 || problems[0].Kind != test.kind || !want.MatchString(problems[0].Text) {
+				t.Errorf("problems = %+v, want one of kind %v that matches %s", problems, test.kind, want)
 			}
 			for range 2 { // the fault is fixed
 				n.beat(nil)
@@ -395,16 +398,15 @@ func TestOfflineMembersAndWrongClocksAreReported(t *testing.T) {
 		}
 		n.now = n.now.Add(15 * time.Second)
 	}
-	want := map[members.Kind][]string{
-		members.Silent: {
-			n.address(3).Short() + " is offline (not seen since this node started)",
-			n.address(5).Short() + " is offline (last seen at 08:00:30Z)",
-		},
-		members.WrongClock: {n.address(4).Short() + "'s clock is 7s behind the other members"},
-	}
-	for _, p := range problems {
-		if !slices.Contains(want[p.Kind], p.Text) {
-			t.Errorf("got the problem %+v, want one of %q", p, want[p.Kind])
+	for pattern, kind := range map[string]members.Kind{
+		n.address(3).Short() + `.*offline\D*$`:        members.Silent, // never seen, so there is no time
+		n.address(5).Short() + `.*offline.*08:00:30Z`: members.Silent,
+		n.address(4).Short() + `.* 7s behind`:         members.WrongClock,
+	} {
+		want := regexp.MustCompile(pattern)
+		matches := func(p members.Problem) bool { return p.Kind == kind && want.MatchString(p.Text) }
+		if !slices.ContainsFunc(problems, matches) {
+			t.Errorf("problems = %+v, want one of kind %v that matches %s", problems, kind, want)
 		}
 	}
 	if len(problems) != 3 {

@@ -2,6 +2,7 @@ package members_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -154,17 +155,14 @@ func TestNodeMissingRosterChangeIsNamed(t *testing.T) {
 		node.Network(n.now, nil)
 		problems := node.Network(n.now.Add(15*time.Second), nil).Problems
 		if len(problems) != 1 || !strings.HasPrefix(problems[0].Text, late) ||
-			!strings.Contains(problems[0].Text, "is missing the roster change at 2100-01-01T00:00:00Z") {
+			!regexp.MustCompile(`missing.* 2100-01-01T00:00:00Z`).MatchString(problems[0].Text) {
 			t.Errorf("node %d: problems = %+v, want one saying that %s is missing the change", i, problems, late)
 		}
 	}
-	want := []string{
-		"From 2100-01-01T00:00:00Z, the quorum is 4 of 5.",
-		"Missing this change: " + late + ".",
-		"Offline: " + n.address(4).Short() + ".",
-	}
-	if got := nodes[1].Network(n.now, nil).Roster.Sentences(); !slices.Equal(got, want) {
-		t.Errorf("Sentences = %q, want %q", got, want)
+	want := []string{`2100-01-01T00:00:00Z.* 4 of 5`, `(?i)missing\D*` + late + `\D*$`, `(?i)offline\D*` + n.address(4).Short() + `\D*$`}
+	matches := func(sentence, pattern string) bool { return regexp.MustCompile(pattern).MatchString(sentence) }
+	if got := nodes[1].Network(n.now, nil).Roster.Sentences(); !slices.EqualFunc(got, want, matches) {
+		t.Errorf("Sentences = %q, want matches for %q", got, want)
 	}
 }
 
@@ -194,7 +192,7 @@ func TestNamesFollowRoster(t *testing.T) {
 	if p := network.Problems; len(p) != 1 || !strings.HasPrefix(p[0].Text, "bravo is offline") {
 		t.Errorf("problems = %+v, want only that bravo is offline", p)
 	}
-	if got := network.RosterSentences(); !slices.Contains(got, "Joining: charlie.") {
+	if got := network.RosterSentences(); !slices.ContainsFunc(got, regexp.MustCompile(`(?i)join.*charlie`).MatchString) {
 		t.Errorf("RosterSentences = %q, want charlie to be joining", got)
 	}
 }

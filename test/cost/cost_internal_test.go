@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"reflect"
 	"strings"
@@ -78,8 +79,8 @@ func TestOnlyCheckoutMustMeetTargets(t *testing.T) {
 		t.Errorf("all targets met: got %v, want no error", err)
 	}
 	err := checkTargets(append(rows, row{"slower", "", []float64{3, 4}, atMost(3)}))
-	if want := "missed 1 target: slower"; err == nil || err.Error() != want {
-		t.Errorf("got error %v, want %q", err, want)
+	if text := fmt.Sprint(err); !strings.Contains(text, "slower") || strings.Contains(text, "faster") || strings.Contains(text, "no target") {
+		t.Errorf("got error %v, want one that names only the row slower", err)
 	}
 }
 

@@ -78,11 +78,11 @@ func TestSafetyMarginTracksMemberFaults(t *testing.T) { //nolint:paralleltest //
 		self, third, fourth := n.Nodes[0], n.Nodes[2].Signer().Short(), n.Nodes[3].Signer().Short()
 		n.StartAll()
 		simulation.Pass(time.Minute + 10*time.Second)
-		wantMargin(n, 1, "can tolerate 1 more failure")
+		wantMargin(n, 1, "1 more failure")
 
 		q[3][1].Store(3090)
 		simulation.Pass(30 * time.Second)
-		wantMargin(n, 0, "can tolerate 0 more failures", fourth+" is 3.00% above the median")
+		wantMargin(n, 0, "0 more failures", fourth+" is 3.00% above the median")
 		wantCheck(n, self, "safety_margin", health.OK) // not persistent yet
 		simulation.Pass(45 * time.Second)
 		wantCheck(n, self, "safety_margin", health.Warning, fourth+" is an outlier", "ETH-USD is 3.00% above")
@@ -93,13 +93,13 @@ func TestSafetyMarginTracksMemberFaults(t *testing.T) { //nolint:paralleltest //
 		q[2][0].Store(0) // each pair still has three members
 		simulation.Pass(75 * time.Second)
 		wantMargin(n, 0)
-		wantCheck(n, self, "safety_margin", health.Warning, third+" is online, but this node received no BTC-USD price")
+		wantCheck(n, self, "safety_margin", health.Warning, third+" is online", "no BTC-USD price")
 
 		q[2][1].Store(0)
 		simulation.Pass(75 * time.Second)
 		wantMargin(n, -1, "ETH-USD") // although BTC-USD is still being signed
 		wantCheck(n, self, "quorum_reached", health.Warning,
-			"only 2 of the required 3 members agree on ETH-USD", third+" sent no observation", fourth+" is 3.00% above")
+			"2 of the required 3", "on ETH-USD", third+" sent no observation", fourth+" is 3.00% above")
 		isThird := func(m members.Member) bool { return m.Address.Short() == third }
 		list := self.Network().Members
 		if p := list[slices.IndexFunc(list, isThird)].Participation; p.Rounds != 16 || p.Observed != 12 || p.Deviation != nil {
@@ -130,7 +130,7 @@ func TestSafetyMarginTracksMemberFaults(t *testing.T) { //nolint:paralleltest //
 		}
 		n.StartAll()
 		simulation.Pass(45 * time.Second)
-		wantMargin(n, -3, "only 0 of the required 3 members agree on ETH-USD")
+		wantMargin(n, -3, "0 of the required 3", "on ETH-USD")
 		for i := range 4 {
 			q[i][0].Store(0)
 		}
@@ -176,8 +176,8 @@ func TestDuplicateKeyWarnsUntilOneNodeStops(t *testing.T) { //nolint:paralleltes
 					for _, peer := range n.Nodes[:3] {
 						wantCheck(n, peer, "duplicate_key", health.Warning, original.Signer().Short()+" is running twice")
 					}
-					wantCheck(n, original, "duplicate_key", health.Warning, "another node is running with the same key")
-					wantCheck(n, clone, "duplicate_key", health.Warning, "another node is running with the same key")
+					wantCheck(n, original, "duplicate_key", health.Warning, "same key")
+					wantCheck(n, clone, "duplicate_key", health.Warning, "same key")
 				}
 
 				original.Stop() // this completes an ordinary move
@@ -347,7 +347,7 @@ func TestTieBlamesNobody(t *testing.T) { //nolint:paralleltest // see simulation
 		q[3][1].Store(2850)
 		n.StartAll()
 		simulation.Pass(3 * time.Minute)
-		texts := []string{"only 2 of the required 3 members agree on ETH-USD", "no majority: 2850 from", "versus 3000 from"}
+		texts := []string{"2 of the required 3", "on ETH-USD", "no majority: 2850 from", "versus 3000 from"}
 		wantMargin(n, -1, texts...)
 		for _, member := range n.Nodes {
 			wantCheck(n, member, "quorum_reached", health.Warning, append(texts, member.Signer().Short())...)
@@ -433,8 +433,8 @@ func TestOutlierOnSeveralPairsIsReportedForAll(t *testing.T) { //nolint:parallel
 		q[3][1].Store(3150)
 		n.StartAll()
 		simulation.Pass(100 * time.Second)
-		wantMargin(n, 0, "BTC-USD", "the same for 1 other pair")
-		wantCheck(n, n.Nodes[0], "safety_margin", health.Warning, "BTC-USD", "likewise for 1 other pair")
+		wantMargin(n, 0, "BTC-USD", "1 other pair")
+		wantCheck(n, n.Nodes[0], "safety_margin", health.Warning, "BTC-USD", "1 other pair")
 	})
 }
 

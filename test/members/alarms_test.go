@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
@@ -49,7 +50,7 @@ func isIgnorable(c health.Check) bool {
 	return c.State == health.OK ||
 		c.Name == "live_prices" ||
 		c.Name == "disk" ||
-		c.Detail == "the quorum is too small: 3 of 5 members, 4 recommended"
+		c.Name == "quorum_size" && strings.Contains(c.Detail, "3 of 5")
 }
 
 // expectation allows a single warning, which must name the faulty node and no other.

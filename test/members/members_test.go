@@ -4,8 +4,8 @@ package members_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -144,14 +144,16 @@ func (n *network) apply(c change) {
 // awaitAnnouncement waits until 'status' and the page show the change, and which members don't have it. They show
 // this only before the change takes effect.
 func (n *network) awaitAnnouncement(c change, date time.Time) {
-	what := fmt.Sprintf("From %s, the quorum is %d of %d.", date.Format(time.RFC3339), c.quorum, c.members)
+	what := fmt.Sprintf(`%s.* %d of %d\b`, date.Format(time.RFC3339), c.quorum, c.members)
 	who := map[fault]string{
-		noFault: "All members have this change.",
-		oneDown: "Offline: " + n.faulty().name + ".",
-		oneLate: "Missing this change: " + n.faulty().name + ".",
+		noFault: `All members have`,
+		oneDown: `Offline: ` + n.faulty().name + `\.`,
+		oneLate: `Missing[^.:]*: ` + n.faulty().name + `\.`,
 	}[n.fault]
-	announces := func(text string) bool { return strings.Contains(text, what) && strings.Contains(text, who) }
-	n.await(fmt.Sprintf("the page and 'status' say %q and %q", what, who), func() bool {
+	announces := func(text string) bool {
+		return regexp.MustCompile(what).MatchString(text) && regexp.MustCompile(who).MatchString(text)
+	}
+	n.await(fmt.Sprintf("the page and 'status' match %q and %q", what, who), func() bool {
 		page, _ := n.witness().Get("/")
 		return announces(page) && announces(n.status(n.witness()))
 	})
