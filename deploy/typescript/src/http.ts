@@ -32,7 +32,11 @@ export async function* get(url: URL, headers: HeadersInit, timeout: () => number
 
   signal?.addEventListener('abort', abort)
   try {
-    const response = await bounded(() => fetch(url, { headers, redirect: 'error', signal: controller.signal }))
+    // Cloudflare Workers reject redirect: 'error'. With 'manual', browsers hide the redirect's status.
+    const response = await bounded(() => fetch(url, { headers, redirect: 'manual', signal: controller.signal }))
+    if (response.type === 'opaqueredirect' || [301, 302, 303, 307, 308].includes(response.status)) {
+      fail('connection', `${url.href} redirects, and the client doesn't follow redirects: use the final URL`)
+    }
     if (!response.ok) {
       const body = await readAll(chunks(response)).catch(() => '')
       signal?.throwIfAborted()

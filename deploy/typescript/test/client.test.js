@@ -59,6 +59,7 @@ for (const [name, handler, want] of [
   ['an error status', send('{"detail":"starting"}', 503), { code: 'http', status: 503, message: /starting/ }],
   ['no response', () => {}, { code: 'connection', message: /timed out/ }],
   ['a slow body', drip(' '), { code: 'connection', message: /timed out/ }],
+  ['a redirect', (response) => response.writeHead(302, { location: '/' }).end(), { code: 'connection', message: /redirects/ }],
   ['a dropped connection', (response) => response.destroy(), { code: 'connection' }],
 ]) {
   test(`latest rejects ${name}`, limit, async (t) => {
@@ -66,6 +67,13 @@ for (const [name, handler, want] of [
     await assert.rejects(client.latest('ETH-USD', options), want)
   })
 }
+
+test("latest uses a redirect mode that Cloudflare Workers accept, which excludes 'error'", limit, async (t) => {
+  const { client } = await serve(t, { latest: [latest(rounds[0])] })
+  const { mock } = t.mock.method(globalThis, 'fetch')
+  await client.latest('ETH-USD', options)
+  assert.equal(mock.calls[0].arguments[1].redirect, 'manual')
+})
 
 test('stream yields each round once and in order', limit, async (t) => {
   const text = [staleRow, rounds[1], rounds[1], rounds[0]].map((row, i) => event(i, 'certificate', row)).join('') +

@@ -428,7 +428,7 @@ def _get(url: str, headers: dict[str, str], timeout: Callable[[], float]) -> Gen
         parts = urlsplit(url)
         connect = http.client.HTTPSConnection if parts.scheme == "https" else http.client.HTTPConnection
         with closing(connect(parts.netloc, timeout=max(timeout(), 0.001))) as connection:
-            connection.request("GET", f"{parts.path}?{parts.query}", headers=headers)
+            connection.request("GET", f"{parts.path}?{parts.query}", headers={"User-Agent": "gossip-price-python", **headers})
             with http.client.HTTPResponse(cast(socket.socket, _TimedSocket(connection.sock, timeout))) as response:
                 response.begin()
                 chunks = iter(lambda: response.read1(MAX_BYTES), b"")

@@ -108,9 +108,11 @@ class ClientTest(OfflineTest):
         """Start a mock node under a path prefix. Each request takes its route's next reply, and the last one repeats."""
         routes = {"/api/v1/prices/latest?pair=ETH-USD": list(latest), "/api/v1/stream?pair=ETH-USD": list(stream)}
         event_ids, done = [], threading.Event()
+        user_agents = self.user_agents = []
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self):
+                user_agents.append(self.headers["User-Agent"])
                 if "stream" in self.path:
                     event_ids.append(self.headers["Last-Event-ID"])
                 replies = routes[self.path]
@@ -129,6 +131,11 @@ class ClientTest(OfflineTest):
     def test_latest_returns_the_signed_price(self):
         client, _ = self.serve([latest(ROUNDS[1])])
         self.assertEqual(client.latest("ETH-USD", max_age=60).price, Decimal("1.5"))
+
+    def test_requests_have_a_user_agent(self):
+        client, _ = self.serve([latest(ROUNDS[1])])
+        client.latest("ETH-USD", max_age=60)
+        self.assertEqual(self.user_agents, ["gossip-price-python"])
 
     def test_latest_errors(self):
         for name, code, response in [
