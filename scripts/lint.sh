@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the static checks, in this order:
-#   formatting and style: gofumpt, go mod tidy, golangci-lint with .golangci.yml, shellcheck
+#   formatting and style: gofumpt, go mod tidy, golangci-lint with .golangci.yml, shellcheck, actionlint
 #   the monitoring configuration in deploy/: promtool, amtool
 #   known vulnerabilities in code that the program calls: govulncheck
 #   Go API compatibility with the releases: scripts/api.sh
@@ -47,6 +47,7 @@ main() {
   say "golangci-lint" && tool golangci-lint run --build-tags slow,record ./...
   need shellcheck shellcheck
   say "shellcheck" && shellcheck --external-sources scripts/*.sh scripts/*/*.sh deploy/*.sh docs/examples/*.sh test/docs/*.sh .ci/run
+  say "actionlint" && go tool -modfile=scripts/tools/actionlint.mod actionlint
   say "deploy" && check_deploy
   say "vulnerabilities" && check_vulnerabilities
   say "exported names" && scripts/api.sh

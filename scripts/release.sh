@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Builds a release in dist/: a static binary for each platform, the PKCS#11 wrapper, licenses and checksums.
+# Builds a release in dist/: a static binary for each platform, the TypeScript client, the PKCS#11 wrapper,
+# licenses and checksums. .github/workflows/release.yml publishes it.
 # usage: scripts/release.sh            builds HEAD, and fails if there are uncommitted changes
 #        scripts/release.sh --check    fails if the build isn't reproducible or a license is unknown
 #
@@ -157,6 +158,15 @@ END
   done
 }
 
+# pack_client packs the TypeScript client, with the release's version if it has one: pack_client CLONE VERSION
+pack_client() (
+  cd "$1/deploy/typescript"
+  npm ci --ignore-scripts --no-audit --no-fund --loglevel warn
+  [[ $2 != v* ]] || npm version --no-git-tag-version --allow-same-version "$2"
+  npm pack --loglevel warn
+  mv gossip-price-*.tgz "$OLDPWD/dist/gossip-price-client.tgz"
+) >&2
+
 check() {
   local clone
   need_toolchain
@@ -179,6 +189,7 @@ release() {
   [[ $(sh scripts/version.sh) == v* ]] ||
     say "this commit has no v0.x.y or v1.x.y tag, so the binaries will report the commit hash as their version"
   need_toolchain
+  need npm npm
   rm -rf dist
   mkdir dist
   linked | licenses >dist/LICENSES.txt
@@ -187,9 +198,10 @@ release() {
     say "$target"
     build "$tmp/clone" "$target" "$PWD/dist/gossip-price-${target/\//-}"
   done
-  (cd dist && sha256sum -- * >"$tmp/sums" && mv "$tmp/sums" SHA256SUMS)
   version=$(go version -m "dist/gossip-price-${TARGETS[0]/\//-}" | awk '$1 == "mod" { print $3 }')
   version=$(sed -E 's/^v.+[-.][0-9]{14}-//' <<<"$version") # shorten a pseudo-version, as the program does
+  pack_client "$tmp/clone" "$version"
+  (cd dist && sha256sum -- * >"$tmp/sums" && mv "$tmp/sums" SHA256SUMS)
   say "built $version in dist/ with $(go env GOVERSION) in $SECONDS s"
 }
 
