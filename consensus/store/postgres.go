@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -107,7 +108,8 @@ func (p *postgres) readStatement(own []consensus.Row, also []string, selected *c
 	}
 }
 
-// insertSQL has one parameter per column, each with one line per row.
+// insertSQL has one parameter per column, each with one line per row. The rows of a certificate share their
+// sign_data, which is half of a row's size, so its lines are indexes into the last parameter, a JSON array.
 const insertSQL = `
 	INSERT INTO prices (%[1]s)
 	SELECT %[2]s FROM unnest(%[3]s) AS sent (%[1]s)
@@ -117,21 +119,40 @@ const insertSQL = `
 func (p *postgres) insertStatement(rows []consensus.Row, returned *columns.Set) statement {
 	written := columns.Written()
 	encoded := encodeByID(rows, written)
-	var arguments []any
+	arguments := make([]any, len(written.Columns)+1)
 	var arrays, casts []string
 	for i, column := range written.Columns {
 		lines := make([]string, len(encoded))
 		for row, values := range encoded {
 			lines[row] = values[i]
 		}
-		arguments = append(arguments, joinLines(lines))
-		arrays = append(arrays, fmt.Sprintf(`string_to_array($%d, E'\n')`, i+1))
 		// A single empty value splits into no lines, for which unnest returns NULL.
-		casts = append(casts, fmt.Sprintf("coalesce(%s, '')::%s", column.Name, column.Type))
+		cast := fmt.Sprintf("coalesce(%s, '')::%s", column.Name, column.Type)
+		if column.Name == "sign_data" {
+			lines, arguments[len(arguments)-1] = indexDistinct(lines)
+			cast = fmt.Sprintf("$%d::jsonb -> sign_data::integer", len(arguments))
+		}
+		arguments[i] = joinLines(lines)
+		arrays = append(arrays, fmt.Sprintf(`string_to_array($%d, E'\n')`, i+1))
+		casts = append(casts, cast)
 	}
 	text := fmt.Sprintf(insertSQL,
 		written, strings.Join(casts, ", "), strings.Join(arrays, ", "), selectList(p, returned))
 	return statement{text: text, arguments: arguments, writes: true}
+}
+
+// indexDistinct returns a JSON array of the distinct JSON values, and each value's index in that array.
+func indexDistinct(values []string) (indexes []string, array string) {
+	var distinct []string
+	indexOf := map[string]string{}
+	for _, value := range values {
+		if indexOf[value] == "" {
+			indexOf[value] = strconv.Itoa(len(distinct))
+			distinct = append(distinct, value)
+		}
+		indexes = append(indexes, indexOf[value])
+	}
+	return indexes, "[" + strings.Join(distinct, ",") + "]"
 }
 
 // addPartitionsSQL calls the function that 'migrate --partition' creates. Another role's function with that name
