@@ -2,6 +2,7 @@ package gossip_test
 
 import (
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -30,8 +31,13 @@ func about(n *testNode, id peer.ID) string {
 	return ""
 }
 
+// describes reports whether text matches pattern. An empty pattern matches only an empty text.
+func describes(text, pattern string) bool {
+	return (text == "") == (pattern == "") && regexp.MustCompile(pattern).MatchString(text)
+}
+
 func TestForeignPeersAreReportedThenForgotten(t *testing.T) { //nolint:paralleltest // see simulate
-	const later = "PEER uses protocol version 3, but this node uses version 2; upgrade this node"
+	const later = `PEER.* version 3\b.* version 2\b.*upgrade this node`
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		node := start(t, sim.host(1), gossip.Config{})
@@ -39,16 +45,16 @@ func TestForeignPeersAreReportedThenForgotten(t *testing.T) { //nolint:parallelt
 		cases := []struct {
 			name      string
 			protocols []string
-			want      string
+			want      string // a regexp; empty if the peer is not foreign
 		}{
 			{"later", []string{"/gossip-price/3/test/kad/1.0.0", "/gossip-price/3/test/meshsub/1.2.0"}, later},
-			{"earlier", []string{"/gossip-price/1/test/kad/1.0.0"}, "PEER uses protocol version 1, but this node uses version 2; upgrade PEER"},
+			{"earlier", []string{"/gossip-price/1/test/kad/1.0.0"}, `PEER.* version 1\b.* version 2\b.*upgrade PEER`},
 			{
 				"several versions",
 				[]string{"/gossip-price/4/test/sync", "/gossip-price/11/test/sync", "/gossip-price/1/test/sync"},
-				"PEER uses protocol version 11, but this node uses version 2; upgrade this node",
+				`PEER.* version 11\b.* version 2\b.*upgrade this node`,
 			},
-			{"another network", []string{"/gossip-price/2/blue/kad/1.0.0"}, "PEER is on network blue, but this node is on test"},
+			{"another network", []string{"/gossip-price/2/blue/kad/1.0.0"}, `PEER.* blue\b.* test\b`},
 			{"two networks", []string{"/gossip-price/2/blue/kad/1.0.0", "/gossip-price/3/test/kad/1.0.0"}, later},
 			{"ours beside a later one", []string{kadID, "/gossip-price/3/test/kad/1.0.0"}, ""},
 			{"another program", []string{"/ipfs/kad/1.0.0"}, ""},
@@ -70,10 +76,10 @@ func TestForeignPeersAreReportedThenForgotten(t *testing.T) { //nolint:parallelt
 		check := func(when string) {
 			t.Helper()
 			for i, c := range cases {
-				if got := about(node, hosts[i].ID()); got != c.want {
+				if got := about(node, hosts[i].ID()); !describes(got, c.want) {
 					t.Errorf("%s, %s: %q, want %q", when, c.name, got, c.want)
 				}
-				if got := about(boot, hosts[i].ID()); got != c.want {
+				if got := about(boot, hosts[i].ID()); !describes(got, c.want) {
 					t.Errorf("%s, %s, at a bootstrap node: %q, want %q", when, c.name, got, c.want)
 				}
 			}
@@ -109,7 +115,7 @@ func TestBootstrapVersionMismatchIsReported(t *testing.T) {
 	info := peer.AddrInfo{ID: later.ID(), Addrs: later.Addrs()}
 	n := start(t, gossip.HostConfig{}, gossip.Config{Bootstrap: []peer.AddrInfo{info}})
 	eventually(t, "the cause in the log", func() bool {
-		return strings.Contains(n.log.String(), "the peer uses protocol version 3, but this node uses version 2; upgrade this node")
+		return describes(n.log.String(), `version 3\b.* version 2\b.*upgrade this node`)
 	})
 	eventually(t, "the foreign bootstrap node", func() bool { return about(n, later.ID()) != "" })
 

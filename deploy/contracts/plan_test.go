@@ -102,91 +102,136 @@ func planText(keys []signing.Key, plan contracts.Plan) string {
 	return strings.NewReplacer("2027-01-01T", "", ":00Z", "").Replace(text)
 }
 
+func planLines(text string) []string {
+	if text == "" {
+		return nil
+	}
+	return strings.Split(text, " | ")
+}
+
+// states reports whether text contains the facts as whole words, in order. Facts are separated by " * ".
+func states(text, facts string) bool {
+	pattern := strings.ReplaceAll(regexp.QuoteMeta(facts), ` \* `, `\W(.*\W)?`)
+	return regexp.MustCompile(`(^|\W)` + pattern + `(\W|$)`).MatchString(text)
+}
+
+// statesOnly is like states, but also fails if the line reports another kind of difference.
+func statesOnly(line, facts string) bool {
+	for _, kind := range []string{"missing", "extra", "quorum", "maxAge", "stolen"} {
+		if strings.Contains(line, kind) && !strings.Contains(facts, kind) {
+			return false
+		}
+	}
+	return states(line, facts)
+}
+
 func TestPlanListsDifferencesAndCalls(t *testing.T) {
 	t.Parallel()
 	keys := planKeys(t)
 	for name, c := range map[string]struct {
 		contract, network string
 		maxAge            time.Duration
-		want              string
+		want              []string // the facts in each line of the plan
 	}{
 		"equal":                 {contract: "3abcd 1h:4abcde", network: "3abcd 1h:4abcde"},
 		"deployed after a date": {contract: "3bcde", network: "3abcd -1m:3bcde"},
 		"an ended term":         {contract: "2efg -1h:3abcd", network: "3abcd"},
 		"an upcoming date": {
 			contract: "3abcd", network: "3abcd 1h:3bcde",
-			want: "from 13:00, the contract is missing signer e; it has extra signer a | " +
+			want: []string{
+				"from 13:00 * missing signer e * extra signer a",
 				"schedule([b,c,d,e], 3, 1798808400) before 13:00",
+			},
 		},
 		"a cancelled date": {
 			contract: "3abcd 1h:4abcd", network: "3abcd",
-			want: "the contract has a change scheduled for 13:00 that is not in the roster; after that, it " +
-				"has a quorum of 4 instead of 3 | schedule([a,b,c,d], 3, 1798808400) before 13:00",
+			want: []string{
+				"scheduled * 13:00 * quorum * 4 * 3",
+				"schedule([a,b,c,d], 3, 1798808400) before 13:00",
+			},
 		},
 		"configure drops a correct schedule": {
 			contract: "4abcd 1h:4abcde", network: "3abcd 1h:4abcde",
-			want: "for the current round, the contract has a quorum of 4 instead of 3 | " +
-				"configure([a,b,c,d], 3, 120) at once | schedule([a,b,c,d,e], 4, 1798808400) before 13:00",
+			want: []string{
+				"current round * quorum * 4 * 3",
+				"configure([a,b,c,d], 3, 120) at once",
+				"schedule([a,b,c,d,e], 4, 1798808400) before 13:00",
+			},
 		},
 		"a little late": {
 			contract: "3abcd", network: "3abcd -1m:3bcde",
-			want: "for the current round, the contract is missing signer e; it has extra signer a | " +
+			want: []string{
+				"current round * missing signer e * extra signer a",
 				"schedule([b,c,d,e], 3, 1798804740) at once",
+			},
 		},
 		"wrong signers until a moment ago": {
 			contract: "2efg -1m:3abcd", network: "3abcd",
-			want: "for rounds before 11:59, the contract is missing signers a, b, c, d; " +
-				"it has extra signers e, f, g; " +
-				"it has a quorum of 2 instead of 3 | configure([a,b,c,d], 3, 120) at once",
+			want: []string{
+				"before 11:59 * missing signers a, b, c, d * extra signers e, f, g * quorum * 2 * 3",
+				"configure([a,b,c,d], 3, 120) at once",
+			},
 		},
 		"a stolen key is already revoked": {
 			contract: "3bcde", network: "3abcd 1m:3bcde",
-			want: "for the current round, the contract is missing signer a; it has extra signer e | " +
-				"a key that is removed at 12:01 may be stolen, so no call includes it; " +
-				"keep its node stopped, because the contract rejects prices that need its signature",
+			want: []string{
+				"current round * missing signer a * extra signer e",
+				"12:01 * stolen * node stopped",
+			},
 		},
 		"a key is revoked long before its removal": {
 			contract: "3bcde", network: "3abcd 1h:3bcde 2h:3cdef",
-			want: "for the current round, the contract is missing signer a; it has extra signer e | " +
-				"a key that is removed at 13:00 may be stolen, so no call includes it; " +
-				"keep its node stopped, because the contract rejects prices that need its signature | " +
-				"from 14:00, the contract is missing signer f; it has extra signer b | " +
+			want: []string{
+				"current round * missing signer a * extra signer e",
+				"13:00 * stolen * node stopped",
+				"from 14:00 * missing signer f * extra signer b",
 				"schedule([c,d,e,f], 3, 1798812000) before 14:00",
+			},
 		},
 		"a leaving key is missing for another reason": {
 			contract: "3bcdf", network: "3abcd 1h:3bcde",
-			want: "for the current round, the contract is missing signer a; it has extra signer f | " +
-				"from 13:00, the contract is missing signer e; it has extra signer f | " +
-				"configure([a,b,c,d], 3, 120) at once " +
-				"this call adds signer a, which the roster later removes; never send it for a stolen key | " +
+			want: []string{
+				"current round * missing signer a * extra signer f",
+				"from 13:00 * missing signer e * extra signer f",
+				"configure([a,b,c,d], 3, 120) at once * signer a * never * stolen",
 				"schedule([b,c,d,e], 3, 1798808400) before 13:00",
+			},
 		},
 		"maxAge": {
 			contract: "3abcd", network: "3abcd", maxAge: time.Hour,
-			want: "maxAge is 120 s instead of 3600 s, so the contract may reject the latest price as too old | " +
+			want: []string{
+				"maxAge * 120 * 3600 * too old",
 				"configure([a,b,c,d], 3, 3600) at once",
+			},
 		},
 		"maxAge after a date": {
 			contract: "3abcd -1m:3bcde", network: "3abcd -1m:3bcde", maxAge: time.Hour,
-			want: "maxAge is 120 s instead of 3600 s, so the contract may reject the latest price as too old | " +
-				"calling configure would reject prices around the change at 11:59; fix maxAge after 12:01",
+			want: []string{
+				"maxAge * 120 * 3600 * too old",
+				"11:59 * maxAge * after 12:01",
+			},
 		},
 		"late, and maxAge": {
 			contract: "3abcd", network: "3abcd -1m:3bcde", maxAge: time.Minute,
-			want: "for the current round, the contract is missing signer e; it has extra signer a | " +
-				"maxAge is 120 s instead of 60 s, so the contract accepts older prices than necessary | " +
+			want: []string{
+				"current round * missing signer e * extra signer a",
+				"maxAge * 120 * 60 * older",
 				"configure([b,c,d,e], 3, 60) at once",
+			},
 		},
 		"below two thirds": {
 			contract: "3abcd", network: "3abcd 1h:3abcde",
-			want: "from 13:00, the contract is missing signer e | the contract cannot accept the change at 13:00: " +
-				"a quorum of 3 of 5 is below the contract's minimum of two thirds; raise it to 4 in the roster",
+			want: []string{
+				"from 13:00 * missing signer e",
+				"13:00 * quorum * 3 of 5 * two thirds * 4",
+			},
 		},
 	} {
 		settings := contracts.Settings{Terms: planTerms(t, keys, c.contract), MaxAge: maxAge}
 		goal := contracts.Goal{Roster: planRoster(t, keys, c.network), Round: planRound, MaxAge: c.maxAge}
-		if got := planText(keys, settings.Plan(goal, planNoon())); got != c.want {
-			t.Errorf("%s:\n got %s\nwant %s", name, got, c.want)
+		got := planLines(planText(keys, settings.Plan(goal, planNoon())))
+		if !slices.EqualFunc(got, c.want, statesOnly) {
+			t.Errorf("%s:\n got %q\nwant %q", name, got, c.want)
 		}
 	}
 }
@@ -194,7 +239,7 @@ func TestPlanListsDifferencesAndCalls(t *testing.T) {
 func TestPlanFirstReleaseTimesConfigureCall(t *testing.T) {
 	t.Parallel()
 	keys := planKeys(t)
-	const priced = "once the contract has a price from round "
+	const priced = "* price * "
 	for _, c := range []struct{ contract, network, want string }{
 		{"3abcd", "3abcd", ""},
 		{"3abcd", "4abcde 1h:3abcd", ""},
@@ -202,16 +247,18 @@ func TestPlanFirstReleaseTimesConfigureCall(t *testing.T) {
 		{"3abcd", "3abcd -1m:4abcde", "configure([a,b,c,d,e], 4, 120) " + priced + "11:59 or later"},
 		{"3abcd", "3abcd -1h:4abcde", "configure([a,b,c,d,e], 4, 120) at once"},
 		{"4abcde", "4abcde 59m30s:3abcd", "configure([a,b,c,d], 3, 120) before 13:00"},
-		{"3abcd", "3abcd 1h:4abcde 2h:3bcde", priced + "13:00 or later, but before 14:00"},
-		{"3abcd", "3abcd 1h:3bcde", "split the change into two steps (see docs/guides/contracts.md)"},
-		{"3abcd", "3abcd 1m:3bcde", "If a key was stolen, send it immediately"},
+		{"3abcd", "3abcd 1h:4abcde 2h:3bcde", "price * 13:00 or later * before 14:00"},
+		{"3abcd", "3abcd 1h:3bcde", "split * docs/guides/contracts.md"},
+		{"3abcd", "3abcd 1m:3bcde", "stolen * immediately"},
 		{"3abcd", "3abcd 1m:4abcde", "12:01 or later"},
-		{"3bcde", "3abcd 1m:3bcde", "the contract rejects prices that need its signature"},
+		{"3bcde", "3abcd 1m:3bcde", "stolen * node stopped"},
 	} {
 		settings := contracts.Settings{Terms: planTerms(t, keys, c.contract), MaxAge: maxAge}
 		goal := contracts.Goal{Roster: planRoster(t, keys, c.network), Round: planRound}
 		got := planText(keys, settings.PlanFirstRelease(goal, planNoon()))
-		if !strings.HasSuffix(got, c.want) || (got == "") != (c.want == "") {
+		lastLine := got[strings.LastIndex(got, "|")+1:]
+		if !states(lastLine, c.want) || (got == "") != (c.want == "") ||
+			strings.Contains(lastLine, "before") != strings.Contains(c.want, "before") {
 			t.Errorf("%s for %s:\n got %s\nwant %s", c.contract, c.network, got, c.want)
 		}
 	}

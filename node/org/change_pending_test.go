@@ -19,7 +19,7 @@ func TestRemovedKeyIsNotReused(t *testing.T) {
 	change(t, dir, delayed(request("node5", "", 0), time.Hour))
 	change(t, dir, request("", "node5", 0))
 	change(t, dir, cancellation(time.Hour))
-	_ = expectRejected(t, dir, request("node5", "", 0), "a new key needs a new name")
+	_ = expectRejected(t, dir, request("node5", "", 0), "node5b")
 }
 
 func TestPendingChangesCancelInEitherOrder(t *testing.T) {

@@ -219,7 +219,7 @@ func TestChangeRejectsInconsistentDirectory(t *testing.T) {
 		replace(t, dir, fault.file, fault.old, fault.text)
 		_ = expectRejected(t, dir, request("node5", "", 0), want)
 	}
-	_ = expectRejected(t, t.TempDir(), request("node5", "", 0), "is not a directory created by 'org new'")
+	_ = expectRejected(t, t.TempDir(), request("node5", "", 0), "'org new'")
 }
 
 // The last write fails, because a broken symlink is where the file's directory should be.

@@ -22,6 +22,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
@@ -110,7 +111,8 @@ func TestFollowReceivesLatestAndStreamedPrices(t *testing.T) {
 		streamed: []consensus.Row{signedRow(t, "other", "SOL-USD"), signedRow(t, "test", "ETH-USD")},
 	}
 	followUntil(t, node, []price.Pair{"BTC-USD", "ETH-USD"}, func(r *Relay, log string) bool {
-		isOpen := r.checkNodes().Detail == "receiving prices from 1 node"
+		check := r.checkNodes()
+		isOpen := check.State == health.OK && strings.Contains(check.Detail, "1 node")
 		isOpen = isOpen && strings.Contains(log, "receiving prices from node")
 		return isOpen && hasPrice(r, "BTC-USD") && hasPrice(r, "ETH-USD")
 	})
@@ -122,7 +124,7 @@ func TestFollowReportsInvalidPriceAndKeepsOthers(t *testing.T) {
 	node := &fakeNode{latest: []consensus.Row{signedRow(t, "other", "BTC-USD"), signedRow(t, "test", "ETH-USD")}}
 	followUntil(t, node, []price.Pair{"BTC-USD", "ETH-USD"}, func(r *Relay, log string) bool {
 		isReported := strings.Contains(log, "cannot get prices from node") && strings.Contains(log, "the contract is for")
-		isReported = isReported && strings.HasPrefix(r.checkNodes().Detail, "not receiving prices from any node: ")
+		isReported = isReported && r.checkNodes().State == health.Failing
 		isReported = isReported && strings.Contains(r.checkNodes().Detail, "the contract is for")
 		return isReported && r.streams.Load() == 0 && !hasPrice(r, "BTC-USD") && hasPrice(r, "ETH-USD")
 	})

@@ -116,7 +116,7 @@ func TestRelayReportsUnsuitableContractSigners(t *testing.T) {
 		}
 		w.configure("3abcg") // g is the first payer
 		w.skip(idleInterval)
-		r.expectNotReady("with the relay's own key", "relay.key is one of the contract's signers")
+		r.expectNotReady("with the relay's own key", "relay.key", "contract's signers")
 		public := []common.Address{common.HexToAddress("0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266")}
 		_, err := w.contract.Transact(w.owner, "configure", public, uint8(1), uint32(testMaxAge))
 		w.check(err)

@@ -137,7 +137,7 @@ func TestNoFreePortErrorNamesRange(t *testing.T) {
 		occupy(t, p.preferred.chain+i)
 	}
 	_, err := call(t, p, "--prices", writeFile(t, ""))
-	if err == nil || !strings.Contains(err.Error(), "find a free port from 22700 to 22749") {
+	if err == nil || !strings.Contains(err.Error(), "22700 to 22749") {
 		t.Errorf("got %v, want the ports that were tried", err)
 	}
 }

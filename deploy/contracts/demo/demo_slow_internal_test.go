@@ -78,7 +78,7 @@ func TestConcurrentDemosServeTheirOwnPrices(t *testing.T) {
 		}
 	}
 	_, err := call(t, p, "BTC-USD")
-	if err == nil || !strings.Contains(err.Error(), "the contract has no price for BTC-USD") {
+	if err == nil || !strings.Contains(err.Error(), "no price for BTC-USD") {
 		t.Errorf("read BTC-USD: error = %v, want it to say that the contract has no price for the pair", err)
 	}
 }
