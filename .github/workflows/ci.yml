@@ -4,6 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call: # from release.yml
 
 permissions:
   contents: read
@@ -17,12 +18,12 @@ jobs:
     name: ${{ matrix.step }}
     strategy:
       fail-fast: false
-      matrix: # the steps of .ci/run --all
-        step: [test, lint, clients, foundry, race, upgrade, compose, slow, faults, fuzz, outages, chaos, release]
+      matrix: # the steps of .ci/run --all, except compose
+        step: [test, lint, clients, foundry, race, upgrade, slow, faults, fuzz, outages, chaos, release]
     runs-on: ubuntu-latest
     container: # runs as root on Debian, so that .ci/run can install missing dependencies
       image: golang:1.26.9-bookworm@sha256:d9c68c2c51161e12fd77e4c6320687c9cd86e1af1e3ad6e6cd63ff970641453c
-      options: --privileged # the compose step starts its own Docker engine
+      options: --privileged # some tests create mount and network namespaces
     timeout-minutes: 45
     env:
       GOCACHE: /cache/build
@@ -42,3 +43,15 @@ jobs:
       - if: matrix.step == 'release' # keeps the toolchain and the compiled musl between runs
         run: echo XDG_CACHE_HOME=/cache >>"$GITHUB_ENV"
       - run: .ci/run ${{ matrix.step }}
+
+  # This job has no container. In one, it would get the runner's Docker socket, and the engine would look for
+  # the sources of bind mounts on the runner.
+  compose:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with: {go-version-file: go.mod, cache: false}
+      # As root, the test runs each party as a different user. Compose 2.38 sometimes fails a build with Bake.
+      - run: sudo env "PATH=$PATH" COMPOSE_BAKE=false .ci/run compose

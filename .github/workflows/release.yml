@@ -14,7 +14,8 @@ jobs:
   # The build runs third-party code, so it has no permission to publish. It uses no cache.
   build:
     runs-on: ubuntu-latest
-    container: golang:1.26.9-bookworm@sha256:d9c68c2c51161e12fd77e4c6320687c9cd86e1af1e3ad6e6cd63ff970641453c
+    container:
+      image: golang:1.26.9-bookworm@sha256:d9c68c2c51161e12fd77e4c6320687c9cd86e1af1e3ad6e6cd63ff970641453c
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4

@@ -54,7 +54,10 @@ boot_systemd() {
     umount --lazy /old
     exec env -i container=test SYSTEMD_UNIT_PATH=/etc/systemd/system /lib/systemd/systemd --unit=multi-user.target' "$work") 2>>"$work/transcript" &
   sandbox=$!
-  (wait_for 20 "systemd runs" in_sandbox systemctl --quiet is-system-running 2>/dev/null) || { sandbox= && return 1; }
+  (wait_for 20 "systemd runs" in_sandbox systemctl --quiet is-system-running 2>/dev/null) && return
+  kill -KILL "$sandbox" 2>/dev/null || true
+  sandbox=
+  return 1
 }
 
 # as runs a command as a party, in its directory: as PARTY COMMAND

@@ -52,8 +52,14 @@ func TestWorkflowRunsAllSteps(t *testing.T) {
 	for _, list := range regexp.MustCompile(`(?:USUAL|EXTRA)=\((.*)\)`).FindAllStringSubmatch(read(t, ".ci/run"), -1) {
 		steps = append(steps, strings.Fields(list[1])...)
 	}
-	if want := "step: [" + strings.Join(steps, ", ") + "]"; !strings.Contains(read(t, ".github/workflows/ci.yml"), want) {
-		t.Errorf("the workflow's matrix should be %s", want)
+	jobs := regexp.MustCompile(`step: \[(.*)\]|run: .*\.ci/run (\w+)`) // the matrix, and jobs for one step
+	var got []string
+	for _, job := range jobs.FindAllStringSubmatch(read(t, ".github/workflows/ci.yml"), -1) {
+		got = append(got, strings.Split(job[1]+job[2], ", ")...)
+	}
+	slices.Sort(got)
+	if slices.Sort(steps); len(steps) == 0 || !slices.Equal(got, steps) {
+		t.Errorf("the workflow runs the steps %v, want %v", got, steps)
 	}
 }
 
