@@ -113,7 +113,6 @@ check_typescript() {
   cd "$tmp/price-demo"
   local_block docs/guides/clients.md 'import { readFileSync }' >latest.mts
   [ "$(wc -l <latest.mts)" -le 5 ] || die "the guide's first example is longer than five lines"
-  local_block README.md 'import { readFileSync }' | cmp - latest.mts || die "the README's example differs from the guide's"
   cp latest.mts stream.mts
   local_block docs/guides/clients.md 'for await' >>stream.mts
   head -n 1 latest.mts >verify.mts

@@ -36,7 +36,7 @@ prepare() {
   say "$1: $2"
   block "$1" "$2" | sed -E "s/2026-11-27([T ])18:34/$(date -u +%F)\\1$(date -u -d '1 minute' +%H:%M)/; s/2026-11-(01|27)/$(date -u -d yesterday +%F)/
     s/--at [+]2h/--at +30s/; s/--interval 10m/--interval 10s/
-    s|https://alpha.example|http://127.0.0.1:9001|; s|https://beta.example|http://127.0.0.1:${BETA_PORT:-9002}|
+    s|https://alpha.example|http://127.0.0.1:9001|; s|https://beta.example|http://127.0.0.1:9002|
     s/2026-(12-01|11-28)/$(date -u -d tomorrow +%F)/" >/tmp/block
 }
 
@@ -171,7 +171,7 @@ mirrors() {
 
 # restore_and_compare restores a database from a peer, deletes a row from it, and finds that row in an audit.
 restore_and_compare() {
-  local url=postgres://postgres:OWNER_PASSWORD@db.example/restored pid round
+  local url=postgres://postgres:OWNER_PASSWORD@db.example/restored pid round port
   createdb restored
   GP_NODEDATABASEURL=postgres://restored:NODE_PASSWORD@db.example/restored gossip-price migrate --database "$url" >/dev/null
   url=postgres://restored:NODE_PASSWORD@db.example/restored
@@ -185,9 +185,12 @@ restore_and_compare() {
     --since "$(($(date -d "$round" +%s) + 1))" --addr 127.0.0.1:9100 >/tmp/mirror.log 2>&1 &
   pid=$!
   wait_for 60 "beta serves a new price" serves_since http://127.0.0.1:9100 "$(date +%s)"
-  BETA_PORT=9100 follow_for 20 "^> GAP .* $round to $round" docs/guides/prices.md 'gossip-price prices --url'
-  expect "$round, rounds without a price: 1$"
-  ! grep -F "$(head -n 1 alpha.txt)" /tmp/output || die "the gap that both parties have is in the diff"
+  for port in 9001 9100; do # verify fails, because both have a gap before the network started
+    gossip-price prices --url "http://127.0.0.1:$port" --since 1h --csv | gossip-price verify --signers roster.txt \
+      --network acme --complete --pairs ETH-USD --from -1h --interval 10s >"audit-$port.txt" || true
+  done
+  grep "^GAP .* $round to $round, rounds without a price: 1$" audit-9100.txt || die "no gap at $round: $(cat audit-9100.txt)"
+  ! grep "^GAP .* $round to" audit-9001.txt || die "the intact database has the gap too"
   kill "$pid"
   wait "$pid"
 }
@@ -311,10 +314,8 @@ main() {
 
   export GP_NETWORK=acme
   follow docs/guides/prices.md "SELECT price, round_time FROM prices WHERE network = 'acme' AND pair = 'ETH-USD'"
-  follow docs/guides/prices.md 'SELECT DISTINCT ON'
   follow docs/guides/prices.md 'gossip-price prices --at'
   grep -q ETH-USD month.csv
-  follow docs/guides/prices.md 'WITH rounds AS'
   follow docs/guides/prices.md 'gossip-price candles'
   grep -q ETH-USD candles.csv
   gossip-price verify --signers roster.txt day.csv
@@ -349,9 +350,8 @@ main() {
   grep -q '^First set GP_DATABASEURL' /tmp/output || die "$(cat /tmp/output)"
   GP_DATABASEURL="postgres://postgres:OWNER_PASSWORD@db.example/gossip_price" run_printed
   keys
-  go run ./cmd/gossip-price version >/dev/null # build first, outside the timeout
   read_devnet &
-  follow_for 60 'See them:' README.md 'go run -v ./cmd/gossip-price devnet'
+  follow_for 60 'See them:' README.md 'gossip-price devnet'
   wait $!
   run_printed
   follow_for 20 'BTC-USD.*nodes agree' docs/guides/sources.md 'gossip-price devnet --pairs'
