@@ -7,10 +7,12 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
 . scripts/lib.sh
 
+readonly CASES=TestFaultsCostNoRoundItsPrices
+
 echo '| Case | Nodes | Rounds | Rounds without a price | Messages per round | Time to quorum, p50 / p99 (ms) |'
 echo '|---|---|---|---|---|---|'
-[ $# != 0 ] || table go test -tags slow -count 1 -timeout 2h -run '^Test[^F]' ./test/faults & # each uses one core
+[ $# != 0 ] || table go test -tags slow -count 1 -timeout 2h -skip "^$CASES$" ./test/faults & # each uses one core
 status=0
-table go test -tags slow -count 1 -timeout 2h -v -run "^TestFaultsCostNoRoundItsPrices$/${1:-.}" ./test/faults || status=$?
+table go test -tags slow -count 1 -timeout 2h -v -run "^$CASES$/${1:-.}" ./test/faults || status=$?
 wait $!
 exit "$status"
