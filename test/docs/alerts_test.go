@@ -46,6 +46,8 @@ func (a alert) action() string {
 func TestEveryAlertIsDocumentedAndTested(t *testing.T) {
 	t.Parallel()
 	tests := read(t, alertTestsFile) + read(t, outageTestsFile)
+	// Notifications include the action, so the runbook repeats it only for problems that readers look up on their own.
+	withAction := []string{"DatabaseDown", "QuorumLost", "NoPrices", "DuplicateKey", "FalseRows"}
 	var paragraphs strings.Builder
 	for _, a := range readAlerts(t) {
 		name := a["alert"]
@@ -68,7 +70,7 @@ func TestEveryAlertIsDocumentedAndTested(t *testing.T) {
 			t.Errorf("no unit test checks that %s stays silent", name)
 		}
 		fmt.Fprintf(&paragraphs, "### %s\n\n*%s.* %s\n\n", name, a.severity(), a["description"])
-		if a.severity() == "critical" {
+		if slices.Contains(withAction, name) {
 			paragraphs.WriteString(a.action() + "\n\n")
 		}
 	}

@@ -148,20 +148,15 @@ func TestGeneratedTablesAreUpToDate(t *testing.T) {
 	})
 	section(t, "relay metrics", metricsTable(t, registry))
 	section(t, "sources", sources())
-	section(t, "source limits", sourceLimits())
+	section(t, "source terms", sourceTerms())
 }
 
-// sourceLimits returns the table of the exchanges' rate limits and terms of use.
-func sourceLimits() string {
-	list := newTable("Source", "Rate limit per IP address", "Interval between a node's requests", "Commercial use")
+// sourceTerms returns the table of the exchanges' terms of use.
+func sourceTerms() string {
+	list := newTable("Source", "Commercial use")
 	for _, e := range source.Exchanges() {
-		var limit, gap string
-		if e.Limit.Requests > 0 {
-			limit = fmt.Sprintf("%d in %.0f s", e.Limit.Requests, e.Limit.Per.Seconds())
-			gap = fmt.Sprintf("%.2g s", e.Limit.Gap().Seconds())
-		}
-		if limit != "" || e.Commercial != "" {
-			list.row(code(e.Name), limit, gap, e.Commercial)
+		if e.Commercial != "" {
+			list.row(code(e.Name), e.Commercial)
 		}
 	}
 	return list.String()
@@ -169,7 +164,7 @@ func sourceLimits() string {
 
 // sources returns the table of exchanges, with a working example request for ETH.
 func sources() string {
-	list := newTable("Source", "Quote currencies", "Example request", "Batch request", "Reports a timestamp")
+	list := newTable("Source", "Quote currencies", "Example request", "Batch request")
 	for _, e := range source.Exchanges() {
 		quotes := strings.Fields(e.Quotes)
 		if len(quotes) == 0 {
@@ -177,12 +172,11 @@ func sources() string {
 		}
 		example := strings.NewReplacer("{BASE}", "ETH", "{QUOTE}", quotes[0], "{base}", "eth",
 			"{quote}", strings.ToLower(quotes[0]), "{:}", "")
-		hasTimestamp := map[bool]string{true: "yes", false: "no"}[strings.Contains(e.One.Answer, "{TIME}")]
 		in := strings.Join(strings.Fields(e.Quotes), ", ")
 		if in == "" {
 			in = "any"
 		}
-		list.row(code(e.Name), in, code(e.Address+example.Replace(e.One.Get)), code(example.Replace(e.All.Get)), hasTimestamp)
+		list.row(code(e.Name), in, code(e.Address+example.Replace(e.One.Get)), code(example.Replace(e.All.Get)))
 	}
 	return list.String()
 }
@@ -234,22 +228,14 @@ func routesOf(t *testing.T, base string) string {
 	}
 	defer resp.Body.Close()
 	var described struct {
-		Paths map[string]map[string]struct {
-			Summary    string
-			Parameters []struct{ Name string }
-		}
+		Paths map[string]map[string]struct{ Summary string }
 	}
 	if err := json.NewDecoder(resp.Body).Decode(&described); err != nil {
 		t.Fatal(err)
 	}
-	routes := newTable("Route", "Parameters", "Response")
+	routes := newTable("Route", "Response")
 	for _, path := range slices.Sorted(maps.Keys(described.Paths)) {
-		route := described.Paths[path]["get"]
-		var parameters []string
-		for _, p := range route.Parameters {
-			parameters = append(parameters, code(p.Name))
-		}
-		routes.row(code(path), strings.Join(parameters, ", "), route.Summary)
+		routes.row(code(path), described.Paths[path]["get"].Summary)
 	}
 	return routes.String()
 }

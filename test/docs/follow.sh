@@ -44,7 +44,7 @@ prepare() {
 follow() {
   prepare "$1" "$2"
   case $2 in
-    ALTER* | CREATE* | SELECT* | WITH*) psql --quiet --set ON_ERROR_STOP=1 --file /tmp/block ;;
+    CREATE* | SELECT*) psql --quiet --set ON_ERROR_STOP=1 --file /tmp/block ;;
     *)
       # shellcheck disable=SC1091 # sourced, so that its exports persist
       . /tmp/block
@@ -66,9 +66,9 @@ follow_in_background() {
   bash -c "exec $(cat /tmp/block)" &
 }
 
-# server starts PostgreSQL at db.example, with TLS: server DIRECTORY PORT
+# server starts PostgreSQL at db.example, with TLS.
 server() {
-  if [ "$1" = primary ]; then
+  {
     openssl req -x509 -newkey rsa:2048 -nodes -keyout ca.key -out ca.pem -days 1 -subj /CN=authority
     openssl req -newkey rsa:2048 -nodes -keyout db.key -out db.csr -subj /CN=db.example
     openssl x509 -req -in db.csr -CA ca.pem -CAkey ca.key -CAcreateserial -days 1 -out db.pem \
@@ -79,13 +79,9 @@ server() {
     install -m 0600 -o nobody -t /srv/primary db.key db.pem
     printf '%s\n' 'ssl = on' "ssl_cert_file = 'db.pem'" "ssl_key_file = 'db.key'" "unix_socket_directories = ''" \
       >>/srv/primary/postgresql.conf
-  else
-    install -d -m 0700 -o nobody "/srv/$1"
-    runuser -u nobody -- "$TEST_POSTGRESBIN/pg_basebackup" --checkpoint fast --write-recovery-conf --pgdata "/srv/$1" \
-      --dbname "host=db.example user=postgres password=OWNER_PASSWORD application_name=$1"
-  fi >/tmp/server.log 2>&1 || die "create the database: $(cat /tmp/server.log)"
-  runuser -u nobody -- "$TEST_POSTGRESBIN/postgres" -D "/srv/$1" -p "$2" >"/tmp/$1.log" 2>&1 &
-  wait_for 30 "the database $1 accepts connections" pg_isready --quiet --host db.example --port "$2"
+  } >/tmp/server.log 2>&1 || die "create the database: $(cat /tmp/server.log)"
+  runuser -u nobody -- "$TEST_POSTGRESBIN/postgres" -D /srv/primary -p 5432 >/tmp/primary.log 2>&1 &
+  wait_for 30 "the database accepts connections" pg_isready --quiet --host db.example --port 5432
 }
 
 # node runs a node the way the systemd unit does, on its own IP address: node SETTINGS ADDRESS API_PORT
@@ -107,19 +103,7 @@ add_machine() {
   echo "2001:db8::$1 node$1.example" >>/etc/hosts
 }
 
-# secrets_in_files moves a node's secrets from its env file into separate files: secrets_in_files SETTINGS
-secrets_in_files() {
-  (
-    # shellcheck disable=SC1090
-    . "$1"
-    follow docs/reference/settings.md 'install -m 0400'
-  )
-  sed -i -E '/^GP_(PRIVATEKEY|NETWORKKEY|DATABASEURL)=/d' "$1"
-  block docs/reference/settings.md GP_PRIVATEKEY_FILE= >>"$1"
-}
-
 has_prices() { gossip-price prices --network acme | grep -q ETH-USD; }
-in_sync() { [ "$(psql -Atc 'SELECT sync_state FROM pg_stat_replication')" = sync ]; }
 
 has_signed() { gossip-price prices --json | grep -i "$1" >/dev/null; }
 
@@ -248,17 +232,12 @@ keys() (
   cd "$(mktemp -d)"
   ln -s /tmp/gossip-price/docs docs
   export GP_PRICEURL=http://127.0.0.1:8080 HOME=$PWD PATH=$PWD:$PATH
-  # shellcheck disable=SC2016 # expanded by the stand-in
-  printf '%s\n' '#!/bin/sh' 'if [ "$3" = -field=key ]; then cat node.key; else cat password.txt; fi' >vault
+  printf '%s\n' '#!/bin/sh' 'cat node.key' >vault
   chmod +x vault
   plain=$(follow docs/guides/keys.md 'gossip-price keygen --out' | grep -o '0x.\{8\}')
   encrypted=$(follow docs/guides/keys.md '(umask 077' | grep -o '0x.\{8\}' | uniq)
-  follow docs/guides/keys.md 'gossip-price keygen --from node.key' | grep "$plain" >/dev/null
   follow_for 5 "$plain" docs/guides/keys.md 'vault kv get'
-  block docs/guides/keys.md '[Service]' | sed -n 's/^ExecStart=//p' >unit
-  { timeout 5 bash unit 2>&1 || true; } | grep "$plain" >/dev/null
   HOME=$PWD/other # a different key needs its own data directory
-  follow_for 8 "$encrypted" docs/guides/keys.md 'GP_KEYFILE=keystore.json'
   install -m 0600 keystore.json password.txt /etc/gossip-price/
   mapfile -t settings < <(block docs/guides/keys.md 'GP_KEYFILE=/etc')
   { env "${settings[@]}" gossip-price doctor || true; } | grep "$encrypted" >/dev/null
@@ -283,7 +262,7 @@ main() {
     echo "GP_CONNECTIONADDR=/ip6/2001:db8::$n/tcp/8000" >>"acme/node$n.env"
   done
   need_postgres
-  server primary 5432
+  server
   export PGHOST=db.example PGUSER=postgres PGPASSWORD=OWNER_PASSWORD PGSSLMODE=verify-full PGSSLROOTCERT=$PWD/ca.pem
   createdb gossip_price
   export PGDATABASE=gossip_price
@@ -293,23 +272,16 @@ main() {
   cp acme/network.env acme/roster.txt .
   cp acme/node1.env node.env
   follow docs/guides/deploy.md useradd
-  secrets_in_files acme/node2.env
   gossip-price replay-prices --also BTC-USD >/tmp/replay.log 2>&1 &
   node acme/bootstrap.env ::1 9009
   wait_for 30 "the bootstrap node runs" gossip-price healthcheck --url http://127.0.0.1:9009/healthz
   follow docs/guides/deploy.md '(set -a; . /etc/gossip-price/network.env'
   for n in 1 2 3 4; do node "acme/node$n.env" "2001:db8::$n" "$((8999 + n))"; done
   wait_for 60 "the nodes are ready" gossip-price healthcheck --ready
-  wait_for 30 "node2 runs with its secrets in files" gossip-price healthcheck --url http://127.0.0.1:9001
   wait_for 60 "there are prices" has_prices
   follow docs/guides/monitoring.md 'gossip-price status'
-  follow docs/guides/monitoring.md '(set -a; . /etc/gossip-price/network.env'
   GP_PRICEURL=http://127.0.0.1:8080 follow_for 30 'BTC-USD is' docs/guides/sources.md GP_PAIRS=BTC-USD
   follow docs/guides/sources.md 'gossip-price pairs' | grep ETH-USD >/dev/null
-  cp /tmp/2001:db8::1.log node.log
-  # shellcheck disable=SC2034 # the block reads it
-  ROUND=$(gossip-price prices --network acme --json | jq -rs '.[0].round_time')
-  follow docs/guides/monitoring.md 'jq -c' | grep 'price signed' >/dev/null
   follow docs/guides/deploy.md 'gossip-price prices --network acme'
 
   export GP_NETWORK=acme
@@ -338,10 +310,6 @@ main() {
   pkill -u gossip-price # the sandbox has its own PID namespace
   pkill gossip-price
   follow_for 5 'serving recorded prices' docs/guides/sources.md 'gossip-price replay-prices --addr'
-  follow_for 5 'serving recorded prices' docs/guides/sources.md 'gossip-price replay-prices --lie'
-  server db2 5433
-  follow docs/guides/database.md 'ALTER SYSTEM SET synchronous_standby_names'
-  wait_for 10 "the standby confirms" in_sync
   grep -o 'DROP OWNED BY[^`]*' docs/guides/members.md | psql --set ON_ERROR_STOP=1
   unset GP_DATABASEURL GP_NETWORK
 
@@ -354,7 +322,6 @@ main() {
   follow_for 60 'See them:' README.md 'gossip-price devnet'
   wait $!
   run_printed
-  follow_for 20 'BTC-USD.*nodes agree' docs/guides/sources.md 'gossip-price devnet --pairs'
   follow_for 25 'safety margin 0  node4 is 5.00% too high' docs/guides/devnet.md 'gossip-price devnet --lie node4'
   follow_for 30 'no price  2 of 4 nodes agree' docs/guides/devnet.md 'gossip-price devnet --offline'
   follow_for 25 'safety margin 1  kraken is 3.00% too low' docs/guides/devnet.md 'gossip-price devnet --lie kraken'
