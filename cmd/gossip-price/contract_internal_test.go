@@ -48,7 +48,7 @@ func TestContractCheckPrintsCallsToMatchTheRoster(t *testing.T) {
 	date := global.RFC3339(time.Now().Add(48 * time.Hour).UTC())
 	for _, step := range []struct{ change, difference string }{
 		{"--add a --remove node1 --at " + date, "from " + date + "…missing signer a (0x"},
-		{"--quorum 4 --at +24h", "quorum…3…4"},
+		{"--quorum 4 --at +24h", "quorum of 3…4"},
 		{"--cancel " + date, "that is not in the roster"},
 	} {
 		changeOrg(t, dir, step.change)

@@ -214,5 +214,5 @@ func TestReviewWarnsOfAnUndoneRemovalAndANewInterval(t *testing.T) {
 	c.run(0, "", "org change ../acme --remove beta --at +3h")
 	c.run(exitFailure, "WARNING:…undoes…beta", "org join ../acme")
 	c.write("../acme/network.env", c.read("../acme/network.env")+"GP_FETCHPRICEINTERVAL=5m\n")
-	c.run(exitFailure, "restart…one at a time", "org join ../acme")
+	c.run(exitFailure, "don't restart…one at a time", "org join ../acme")
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/org"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // These tests change the working directory, so they can't run in parallel. test/docs/consortium.sh starts the
@@ -59,7 +60,7 @@ func (c *consortiumTest) enter(party string) { c.Chdir(filepath.Join(c.root, par
 func (c *consortiumTest) run(code int, want, args string) string {
 	c.Helper()
 	got, stdout, stderr := gp(c.T, "", strings.Fields(args)...)
-	if got != code || !mentions(stdout+stderr, want) {
+	if got != code || !message.Mentions(stdout+stderr, want) {
 		c.Errorf("%s: exit code %d, want %d and %q:\n%s%s", args, got, code, want, stdout, stderr)
 	}
 	return stdout + stderr

@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/test/forge"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // stalled is a writer that blocks until release is closed.
@@ -47,7 +48,7 @@ func TestQueueDropsLinesInsteadOfBlocking(t *testing.T) {
 		q.Close()
 		text := file.out.String()
 		lastLine := text[strings.LastIndex(strings.TrimSuffix(text, "\n"), "\n")+1:]
-		if strings.Count(text, "line\n") != capacity || !mentions(lastLine, "dropped 7 …\n") {
+		if strings.Count(text, "line\n") != capacity || !message.Mentions(lastLine, "dropped 7 …\n") {
 			t.Errorf("got %d lines ending in %q, want %d and a note on 7 dropped lines",
 				strings.Count(text, "line\n"), lastLine, capacity)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // gp runs the program and returns its exit code and output.
@@ -28,17 +29,11 @@ func gp(t *testing.T, stdin string, args ...string) (code int, stdout, stderr st
 	return code, out.String(), err.String()
 }
 
-// mentions reports whether text contains want. In want, "…" matches any text within a line, so that a test can
-// check the facts in a message without depending on its wording.
-func mentions(text, want string) bool {
-	return regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*")).MatchString(text)
-}
-
 // expect runs the program, checks its exit code and that stdout and stderr mention the given text, and returns stdout.
 func expect(t *testing.T, code int, stdout, stderr, stdin string, args ...string) string {
 	t.Helper()
 	got, out, err := gp(t, stdin, args...)
-	if got != code || !mentions(out, stdout) || !mentions(err, stderr) {
+	if got != code || !message.Mentions(out, stdout) || !message.Mentions(err, stderr) {
 		t.Errorf("gossip-price %s: exit code %d, want %d, %q and %q\nstdout: %s\nstderr: %s",
 			strings.Join(args, " "), got, code, stdout, stderr, out, err)
 	}
@@ -222,7 +217,8 @@ func TestImagesArePinnedByDigest(t *testing.T) {
 	pinned := map[string]string{}
 	image := regexp.MustCompile(`(?:[-=]|image: )((?:[a-z]+/)?[a-z]+):(v?[0-9][^}\s]*)`)
 	for _, file := range []string{
-		"Dockerfile", "docker-compose.yaml", "node/org/template/docker-compose.yaml", ".github/workflows/ci.yml",
+		"Dockerfile", "docker-compose.yaml", "node/org/template/docker-compose.yaml",
+		".github/workflows/ci.yml", ".github/workflows/release.yml",
 	} {
 		for _, found := range image.FindAllStringSubmatch(readFile(t, "../../"+file), -1) {
 			name, version := found[1], found[2]

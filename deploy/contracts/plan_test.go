@@ -257,7 +257,7 @@ func TestPlanFirstReleaseTimesConfigureCall(t *testing.T) {
 		goal := contracts.Goal{Roster: planRoster(t, keys, c.network), Round: planRound}
 		got := planText(keys, settings.PlanFirstRelease(goal, planNoon()))
 		lastLine := got[strings.LastIndex(got, "|")+1:]
-		if !states(lastLine, c.want) || (got == "") != (c.want == "") ||
+		if !statesOnly(lastLine, c.want) || (got == "") != (c.want == "") ||
 			strings.Contains(lastLine, "before") != strings.Contains(c.want, "before") {
 			t.Errorf("%s for %s:\n got %s\nwant %s", c.contract, c.network, got, c.want)
 		}

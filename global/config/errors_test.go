@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // invalidValues lists invalid values for the non-secret settings, each with a phrase that the error must contain.
@@ -218,7 +219,7 @@ func TestLoadRejectsConflictingSettings(t *testing.T) {
 		switch {
 		case c.want == "" && err != nil:
 			t.Errorf("%s: got %v, want no error", name, err)
-		case c.want != "" && (!errors.Is(err, config.ErrInvalid) || !mentions(err.Error(), c.want)):
+		case c.want != "" && (!errors.Is(err, config.ErrInvalid) || !message.Mentions(err.Error(), c.want)):
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}
@@ -226,7 +227,7 @@ func TestLoadRejectsConflictingSettings(t *testing.T) {
 
 func TestLoadRequiresDataDirWithoutAHome(t *testing.T) {
 	t.Setenv("HOME", "")
-	if _, err := load(t, nil); !errors.Is(err, config.ErrInvalid) || !mentions(err.Error(), "GP_DATADIR…home directory") {
+	if _, err := load(t, nil); !errors.Is(err, config.ErrInvalid) || !message.Mentions(err.Error(), "GP_DATADIR…home directory") {
 		t.Errorf("without HOME and GP_DATADIR: got %v, want an error about the home directory", err)
 	}
 	if c := mustLoad(t, map[string]string{"GP_DATADIR": "/data"}); c.KeyPath() != "/data/node.key" {

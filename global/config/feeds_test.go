@@ -10,6 +10,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 const validFeeds = `# A comment with ü.
@@ -138,7 +139,7 @@ func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 		{"$.data.halted", "$.s == '{BASE}'", ":10: sources.fund-admin.halt_if: want"},
 		{"Authorization: Bearer ${FUND_TOKEN}", "Host: https://api.test/", ":6: sources.fund-admin.headers: want a Host such as"},
 		{"max_age: 26h", "max_age: 26h\n    refresh: 2d", ":9: sources.fund-admin.max_age: …expire…refresh"},
-		{"halt_if: $.data.halted", "max_halt: 1d", ":10: sources.fund-admin.max_halt: …halt_if"},
+		{"halt_if: $.data.halted", "max_halt: 1d", ":10: sources.fund-admin.max_halt: …without halt_if"},
 		{"26h", "daily", ":9: sources.fund-admin.max_age: want a duration"},
 		{"max_age", "maxage", ":9: sources.fund-admin.maxage: unknown key: want one of url,"},
 		{"max_age: 26h", "exponent: 61", ":9: sources.fund-admin.exponent: want a whole number from -60 to 60"},
@@ -180,7 +181,7 @@ func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 			t.Fatalf("the file doesn't contain %q", c.old)
 		}
 		_, err := loadFeeds(t, strings.Replace(validFeeds, c.old, c.replacement, 1))
-		if !errors.Is(err, config.ErrInvalid) || !mentions(err.Error(), c.want) {
+		if !errors.Is(err, config.ErrInvalid) || !message.Mentions(err.Error(), c.want) {
 			t.Errorf("%.60q: %v\nwant %s", c.replacement, err, c.want)
 		}
 		expectNoSecrets(t, fmt.Sprint(err))
@@ -204,7 +205,7 @@ func TestFeedMistakesAreReportedTogether(t *testing.T) {
 	}
 }
 
-// Aliases can't make a small file slow to check, or its error long.
+// Nested YAML aliases expand a small file enormously. Validation must still finish, with a limited number of errors.
 func TestFeedAliasesAreBounded(t *testing.T) {
 	t.Setenv("HOME", home)
 	var b strings.Builder
@@ -262,7 +263,7 @@ func TestSourcesAreValidatedWithoutAFeedsFile(t *testing.T) {
 		"kraken,fund-admin:USD": "want coinbase, ",
 	} {
 		c, err := load(t, map[string]string{"GP_SOURCES": sources})
-		if got := fmt.Sprint(c.Sources, err); !mentions(got, want) {
+		if got := fmt.Sprint(c.Sources, err); !message.Mentions(got, want) {
 			t.Errorf("GP_SOURCES=%s: %s, want %s", sources, got, want)
 		}
 	}

@@ -7,26 +7,20 @@ import (
 	"maps"
 	"os"
 	"reflect"
-	"regexp"
 	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/test/message"
 )
-
-// mentions reports whether text contains want. In want, "…" matches any text within a line, so that a test can
-// check the facts in a message without depending on its wording.
-func mentions(text, want string) bool {
-	return regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*")).MatchString(text)
-}
 
 // isSingleError reports whether err lists exactly one problem, which starts with name and mentions word.
 func isSingleError(err error, name, word string) bool {
 	lines := strings.Split(fmt.Sprint(err), "\n  ")
 	isOne := errors.Is(err, config.ErrInvalid) && len(lines) == 2
-	return isOne && strings.HasPrefix(lines[1], name) && mentions(lines[1], word)
+	return isOne && strings.HasPrefix(lines[1], name) && message.Mentions(lines[1], word)
 }
 
 // outcome holds the node and relay settings that were loaded from an environment.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // loadBoth loads a node's and a relay's settings from the minimum that a relay needs, plus env.
@@ -53,7 +54,7 @@ func TestRemoteKeyMistakesCauseOneError(t *testing.T) {
 			env[name] = value
 		}
 		_, _, err := loadBoth(t, env)
-		if err == nil || !mentions(err.Error(), want) || strings.Count(err.Error(), "\n") != 1 {
+		if err == nil || !message.Mentions(err.Error(), want) || strings.Count(err.Error(), "\n") != 1 {
 			t.Errorf("%q: got %v, want only the error %q", settings, err, want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // writeRoster writes roster.txt into a new working directory.
@@ -55,7 +56,7 @@ func TestBadRosterFileFailsOnlyIfItIsLoaded(t *testing.T) {
 	} {
 		writeRoster(t, test.text)
 		_, err := load(t, map[string]string{"GP_SIGNERS": test.path})
-		if !errors.Is(err, config.ErrInvalid) || !mentions(err.Error(), test.want) {
+		if !errors.Is(err, config.ErrInvalid) || !message.Mentions(err.Error(), test.want) {
 			t.Errorf("%s with %q: got %v, want %q", test.path, test.text, err, test.want)
 		}
 		c, err := config.LoadWithoutRoster()

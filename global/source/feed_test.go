@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 const token = "s3cr3t-t0ken"
@@ -389,10 +390,10 @@ func TestSuggestProposesARuleOrAConversion(t *testing.T) {
 	const leg = "coinbase-exchange kraken bitstamp: USDT-USD=0.9;"
 	const save = "feeds.yaml…GP_FEEDS…\npairs:\n  "
 	for name, c := range map[string]struct{ sources, books, want string }{
-		"median": {"", "kraken bitstamp gemini: XYZ-USD=5", "XYZ-USD at 5.…GP_PRICERULE=median"},
-		"conversion": {"", leg + "binance okx: XYZ-USDT=10; gate: XYZ-USDT=10000; htx: down", "conversion…XYZ-USD at 9.…" +
+		"median": {"", "kraken bitstamp gemini: XYZ-USD=5", "XYZ-USD at 5. …GP_PRICERULE=median"},
+		"conversion": {"", leg + "binance okx: XYZ-USDT=10; gate: XYZ-USDT=10000; htx: down", "conversion…XYZ-USD at 9. …" +
 			save + "XYZ-USD: {sources: [binance:USDT, okx:USDT], rule: median}"},
-		"conversion and its leg": {"binance,okx", leg + "binance: XYZ-USDT=10", "conversion…XYZ-USD at 9.…" +
+		"conversion and its leg": {"binance,okx", leg + "binance: XYZ-USDT=10", "conversion…XYZ-USD at 9. …" +
 			save + "XYZ-USD: {sources: [binance:USDT], rule: median}\n  " +
 			"USDT-USD: {sources: [coinbase-exchange, kraken, bitstamp], rule: median}"},
 		"nothing for sources that disagree": {"", leg + "binance: XYZ-USDT=10; okx: XYZ-USDT=20", ""},
@@ -410,7 +411,7 @@ func TestSuggestProposesARuleOrAConversion(t *testing.T) {
 				q := w.expect(t, "XYZ-USD", "no price")
 				got := w.Suggest(t.Context(), []price.Quote{q})["XYZ-USD"]
 				sameLines := strings.Count(got, "\n") == strings.Count(c.want, "\n") // so there is no extra YAML entry
-				if !mentions(got, c.want) || !sameLines || (got == "") != (c.want == "") {
+				if !message.Mentions(got, c.want) || !sameLines || (got == "") != (c.want == "") {
 					t.Errorf("got  %s\nwant %s", got, c.want)
 				}
 			})

@@ -457,7 +457,8 @@ func TestUnlistedPairDoesNotAffectABulkCall(t *testing.T) {
 	})
 }
 
-// A source gets no requests for as long as it asks, up to a day. Meanwhile it counts as an error in each round.
+// A source gets no requests until its Retry-After delay ends, for at most a day. Meanwhile it counts as an error in
+// each round.
 func TestFetchHonorsRetryAfter(t *testing.T) {
 	t.Parallel()
 	const round, day = 20 * time.Minute, 24 * time.Hour

@@ -3,7 +3,6 @@ package source_test
 import (
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // books mocks the exchanges. It maps an exchange's name to its markets, as in "ETH-USD=3200 BTC-USD=95000",
@@ -43,19 +43,13 @@ func (b *books) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	source.ServePrices(w, r, prices)
 }
 
-// mentions reports whether text contains want. In want, "…" matches any text within a line, so that a test can
-// check the facts in a message without depending on its wording.
-func mentions(text, want string) bool {
-	return regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*")).MatchString(text)
-}
-
 // expect fetches a pair, and checks for the wanted price or else for an error that mentions want.
 func (w *testMarket) expect(t *testing.T, pair price.Pair, want string) price.Quote {
 	t.Helper()
 	_, err := w.fetch(t, pair)
 	q := w.quotes[pair]
 	_, notAPrice := price.Parse(want)
-	if got := q.Price.String(); got != want && (err == nil || notAPrice == nil || !mentions(err.Error(), want)) {
+	if got := q.Price.String(); got != want && (err == nil || notAPrice == nil || !message.Mentions(err.Error(), want)) {
 		t.Errorf("%s is %s, error %v; want %s\n%+v", pair, got, err, want, q.Sources)
 	}
 	return q

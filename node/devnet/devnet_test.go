@@ -30,6 +30,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/devnet"
 	"github.com/gossip-price/gossip-price/node/members"
 	"github.com/gossip-price/gossip-price/test/cluster"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // output is what a devnet has written so far.
@@ -56,7 +57,7 @@ func (o *output) wait(t *testing.T, text string) {
 	deadline := time.After(30 * time.Second)
 	ticker := time.NewTicker(5 * time.Millisecond)
 	defer ticker.Stop()
-	for !hasFacts(o.String(), text) {
+	for !message.Mentions(o.String(), text) {
 		select {
 		case <-deadline:
 			t.Fatalf("want %q in the output within 30 s, got:\n%s", text, o)
@@ -208,19 +209,19 @@ func TestRunRejectsInvalidOptionsWithoutSummary(t *testing.T) {
 		change func(o *devnet.Options)
 		err    string
 	}{
-		"too few nodes":        {func(o *devnet.Options) { o.Nodes = 2 }, "--nodes...3...32...got 2"},
-		"too many nodes":       {func(o *devnet.Options) { o.Nodes = 33 }, "--nodes...3...32...got 33"},
-		"half a second":        {func(o *devnet.Options) { o.Flush = 1500 * time.Millisecond }, "--flush...whole seconds...1s...1h...1.5s"},
-		"no interval":          {func(o *devnet.Options) { o.Interval = 0 }, "--interval...whole seconds...1s...1h...0s"},
-		"too long":             {func(o *devnet.Options) { o.Settle = 2 * time.Hour }, "--settle...whole seconds...1s...1h...2h0m0s"},
-		"negative duration":    {func(o *devnet.Options) { o.Duration = -1 }, "--duration...negative...-1ns"},
+		"too few nodes":        {func(o *devnet.Options) { o.Nodes = 2 }, "--nodes…3…32…got 2"},
+		"too many nodes":       {func(o *devnet.Options) { o.Nodes = 33 }, "--nodes…3…32…got 33"},
+		"half a second":        {func(o *devnet.Options) { o.Flush = 1500 * time.Millisecond }, "--flush…whole seconds…1s…1h…1.5s"},
+		"no interval":          {func(o *devnet.Options) { o.Interval = 0 }, "--interval…whole seconds…1s…1h…0s"},
+		"too long":             {func(o *devnet.Options) { o.Settle = 2 * time.Hour }, "--settle…whole seconds…1s…1h…2h0m0s"},
+		"negative duration":    {func(o *devnet.Options) { o.Duration = -1 }, "--duration…negative…-1ns"},
 		"no pair":              {func(o *devnet.Options) { o.Pairs = "ETH-USD,," }, "--pairs"},
-		"too many pairs":       {func(o *devnet.Options) { o.Pairs = "1001" }, "1000...\"1001\""},
-		"live made-up pairs":   {func(o *devnet.Options) { o.Pairs, o.Prices = "2", "live" }, "synthetic...live"},
+		"too many pairs":       {func(o *devnet.Options) { o.Pairs = "1001" }, "1000…\"1001\""},
+		"live made-up pairs":   {func(o *devnet.Options) { o.Pairs, o.Prices = "2", "live" }, "synthetic…live"},
 		"no recording":         {func(o *devnet.Options) { o.Prices = "nowhere.csv" }, "--prices must be auto, live or"},
-		"address":              {func(o *devnet.Options) { o.API = "nowhere" }, "address...--api"},
+		"address":              {func(o *devnet.Options) { o.API = "nowhere" }, "address…--api"},
 		"database":             {func(o *devnet.Options) { o.Database = "mysql://x" }, "open database"},
-		"negative delay":       {func(o *devnet.Options) { o.Scenario.FaultsAfter = -1 }, "--faults-after...negative"},
+		"negative delay":       {func(o *devnet.Options) { o.Scenario.FaultsAfter = -1 }, "--faults-after…negative"},
 		"unknown culprit":      {func(o *devnet.Options) { o.Scenario.Faults = faults{"node4": {Lie: 1}} }, "choose from: node1, node2, node3, coinbase,"},
 		"unused exchange":      {func(o *devnet.Options) { o.Scenario.Faults = faults{"binance": {Lie: 1}} }, `no node or exchange named "binance"`},
 		"first node offline":   {func(o *devnet.Options) { o.Scenario.Faults = faults{"node1": {Silent: true}} }, "node1 serves the status page"},
@@ -233,7 +234,7 @@ func TestRunRejectsInvalidOptionsWithoutSummary(t *testing.T) {
 			o, out := options(t)
 			test.change(&o)
 			err := devnet.Run(t.Context(), o)
-			if (err == nil) != (test.err == "") || (err != nil && !hasFacts(err.Error(), test.err)) {
+			if (err == nil) != (test.err == "") || (err != nil && !message.Mentions(err.Error(), test.err)) {
 				t.Errorf("Run = %v, want %q", err, test.err)
 			}
 			if strings.Contains(out.String(), "See them") {
@@ -260,7 +261,7 @@ func TestPairsKeepTheirOrderAndAreMarkedSynthetic(t *testing.T) {
 	o.Pairs = "SOL-USD,ETH-USD,BTC-USD"
 	ctx := t.Context()
 	start(t, o)
-	out.wait(t, "Only ETH-USD...synthetic")
+	out.wait(t, "Only ETH-USD…synthetic")
 	out.waitStored(t, "ETH-USD")
 	node := out.client()
 	var response api.Pairs
@@ -391,7 +392,7 @@ func TestSettingsApplyOrAreReportedAsIgnored(t *testing.T) {
 	o, out := options(t)
 	o.Scenario.Settings = map[string]string{"GP_SOURCES": "kraken,gemini", "GP_NETWORK": "acme", "GP_PRIVATEKEY": "secret"}
 	start(t, o)
-	out.wait(t, "ignores GP_NETWORK, GP_PRIVATEKEY...gp devnet --help")
+	out.wait(t, "ignores GP_NETWORK, GP_PRIVATEKEY…gp devnet --help")
 	out.wait(t, "3 of 3 nodes agree")
 	var response json.RawMessage
 	err := out.client().Get(t.Context(), "/v1/rounds", nil, &response)
@@ -407,16 +408,4 @@ func TestTwoDisagreeingSourcesAreBothNamed(t *testing.T) {
 	o.Scenario.Settings, o.Scenario.Faults = map[string]string{"GP_SOURCES": "coinbase,kraken"}, faults{"kraken": {Lie: -30_000}}
 	start(t, o)
 	out.wait(t, "coinbase disagrees, kraken disagrees\n")
-}
-
-// hasFacts reports whether text contains the parts of facts in order. "..." separates the parts, and stands for
-// wording that is free to change.
-func hasFacts(text, facts string) bool {
-	for fact := range strings.SplitSeq(facts, "...") {
-		var found bool
-		if _, text, found = strings.Cut(text, fact); !found {
-			return false
-		}
-	}
-	return true
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 const interval = time.Minute
@@ -65,18 +66,6 @@ func offset(d time.Duration) func(*health.Snapshot) {
 	}
 }
 
-// hasFacts reports whether text contains the parts of facts in order. "..." separates the parts, and stands for
-// wording that is free to change.
-func hasFacts(text, facts string) bool {
-	for fact := range strings.SplitSeq(facts, "...") {
-		var found bool
-		if _, text, found = strings.Cut(text, fact); !found {
-			return false
-		}
-	}
-	return true
-}
-
 // fault describes a problem with a node, and the one check that must report it.
 type fault struct {
 	check  string
@@ -89,28 +78,28 @@ func faults() []fault {
 	const warning, failing = health.Warning, health.Failing
 	return []fault{
 		{"peers", failing, "no peers", func(s *health.Snapshot) { s.Peers = 0 }},
-		{"quorum_possible", failing, "2 of...3...offline..." + member(1).Short() + "..." + member(2).Short(), func(s *health.Snapshot) {
+		{"quorum_possible", failing, "2 of…3…offline…" + member(1).Short() + "…" + member(2).Short(), func(s *health.Snapshot) {
 			s.Network.Members[1].Alive, s.Network.Members[2].Alive = false, false
 		}},
-		{"own_prices", warning, "9 of...16", func(s *health.Snapshot) {
+		{"own_prices", warning, "9 of…16", func(s *health.Snapshot) {
 			s.Own.Rounds, s.Own.Missing = 16, 9
 		}},
-		{"own_prices", warning, global.Percent(int64(10_000), -1) + "...ETH-USD", func(s *health.Snapshot) {
+		{"own_prices", warning, global.Percent(int64(10_000), -1) + "…ETH-USD", func(s *health.Snapshot) {
 			s.Own.Rounds, s.Own.Far = 16, []price.Pair{"ETH-USD"}
 		}},
 		{"signer", failing, "awskms://node: access denied", func(s *health.Snapshot) {
 			s.Signer = health.Signer{Location: "awskms://node", Err: errors.New("access denied")}
 		}},
-		{"signer", warning, "2 of...16...awskms://node", func(s *health.Snapshot) {
+		{"signer", warning, "2 of…16…awskms://node", func(s *health.Snapshot) {
 			s.Signer = health.Signer{Location: "awskms://node", Failures: 2}
 		}},
-		{"signer", warning, "400ms...500ms", func(s *health.Snapshot) {
+		{"signer", warning, "400ms…500ms", func(s *health.Snapshot) {
 			s.Signer = health.Signer{Location: "awskms://node", Latency: 400 * time.Millisecond}
 		}},
-		{"speed", warning, "1m0s...55s", func(s *health.Snapshot) {
+		{"speed", warning, "1m0s…55s", func(s *health.Snapshot) {
 			s.Speed = health.Speed{Load: consensus.Load{Busy: true, Skipped: 4}, Worked: 55 * time.Second}
 		}},
-		{"clock", failing, "5.1s ahead... 3 ...5s", offset(5100 * time.Millisecond)},
+		{"clock", failing, "5.1s ahead… 3 …5s", offset(5100 * time.Millisecond)},
 		{"clock", failing, "1h0m0s behind", offset(-time.Hour)},
 		{"clock", warning, "3s ahead", offset(3 * time.Second)},
 		{"clock", warning, "6s ahead", func(s *health.Snapshot) { // the node still takes part
@@ -126,11 +115,11 @@ func faults() []fault {
 		{"price", failing, "no prices fetched yet: no such host", func(s *health.Snapshot) {
 			s.Source = health.Source{Err: errors.New("no such host")}
 		}},
-		{"price", warning, "ETH-USD...not listed...1 other price", func(s *health.Snapshot) {
+		{"price", warning, "ETH-USD…not listed…1 other price", func(s *health.Snapshot) {
 			s.Source = health.Source{Fetched: now(), Prices: 1, Missing: s.Policy.Pairs[1:]}
 		}},
 		{
-			"sources", warning, "kraken...failing...3 rounds...status 403...gemini...outlier...4 rounds...ETH-USD is 3.05 %",
+			"sources", warning, "kraken…failing…3 rounds…status 403…gemini…outlier…4 rounds…ETH-USD is 3.05 %",
 			func(s *health.Snapshot) {
 				s.Sources = []history.SourceState{
 					{Source: "coinbase", Rounds: 2},
@@ -139,34 +128,34 @@ func faults() []fault {
 				}
 			},
 		},
-		{"sources", warning, "kraken...frozen...ETH-USD has not moved from 3000", func(s *health.Snapshot) {
+		{"sources", warning, "kraken…frozen…ETH-USD has not moved from 3000", func(s *health.Snapshot) {
 			s.Sources[1].Frozen = "ETH-USD has not moved from 3000"
 		}},
-		{"sources", warning, "kraken...only...OLD-USD", func(s *health.Snapshot) {
+		{"sources", warning, "kraken…only…OLD-USD", func(s *health.Snapshot) {
 			s.Sources[1].Unconfirmed = "OLD-USD"
 		}},
 		{"live_prices", warning, "recorded", func(s *health.Snapshot) { s.Source.Recorded = true }},
-		{"journal", failing, "journal...disk full", func(s *health.Snapshot) { s.Journal = errors.New("disk full") }},
+		{"journal", failing, "journal…disk full", func(s *health.Snapshot) { s.Journal = errors.New("disk full") }},
 		{"outbox", failing, "no such table", func(s *health.Snapshot) { s.Outbox = errors.New("no such table") }},
 		{"store", failing, "database error: permission denied", func(s *health.Snapshot) {
 			s.Store = errors.New("permission denied")
 		}},
-		{"store", failing, "unreachable...connect: dial", func(s *health.Snapshot) {
+		{"store", failing, "unreachable…connect: dial", func(s *health.Snapshot) {
 			s.Store = fmt.Errorf("connect: %w", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
 		}},
 		{"store", warning, "rejected 2 prices: no partition", func(s *health.Snapshot) {
 			s.Backlog = health.Backlog{Waiting: 2, Refused: 2, Reason: "no partition"}
 		}},
-		{"rows", warning, "invalid...0x12...0x34", func(s *health.Snapshot) {
+		{"rows", warning, "invalid…0x12…0x34", func(s *health.Snapshot) {
 			s.FalseRows = []string{"0x12", "0x34"}
 		}},
-		{"rows", warning, "unreadable...0x56", func(s *health.Snapshot) {
+		{"rows", warning, "unreadable…0x56", func(s *health.Snapshot) {
 			s.Unreadable = []string{"0x56"}
 		}},
-		{"disk", warning, "511 MiB...GP_DATADIR...512 MiB", func(s *health.Snapshot) {
+		{"disk", warning, "511 MiB…GP_DATADIR…512 MiB", func(s *health.Snapshot) {
 			s.Machine.Free = 511 << 20
 		}},
-		{"disk", warning, "disk space...input/output error", func(s *health.Snapshot) {
+		{"disk", warning, "disk space…input/output error", func(s *health.Snapshot) {
 			s.Machine.FreeErr = errors.New("input/output error")
 		}},
 		{"key_file", warning, "lets others in", func(s *health.Snapshot) {
@@ -186,7 +175,7 @@ func faults() []fault {
 		{"membership", warning, "is not in GP_SIGNERS", func(s *health.Snapshot) {
 			s.Self, s.Peers, s.Policy.Quorum, s.Policy.Roster = member(9), 0, 1, s.Policy.Roster[:1]
 		}},
-		{"quorum_size", warning, "2 of 4...3", func(s *health.Snapshot) {
+		{"quorum_size", warning, "2 of 4…3", func(s *health.Snapshot) {
 			s.Policy.Quorum = 2
 		}},
 		{"report_size", warning, "1400 pairs take up to", func(s *health.Snapshot) {
@@ -202,7 +191,7 @@ func faults() []fault {
 			s.Peers = 30
 		}},
 		{"roster", warning, "roster of a member", problem(members.OtherRoster, 0, 1)},
-		{"roster", warning, "roster file...line 3", func(s *health.Snapshot) {
+		{"roster", warning, "roster file…line 3", func(s *health.Snapshot) {
 			s.RosterErr = errors.New("line 3")
 		}},
 		{"safety_margin", warning, "outlier of a member; the safety margin is 0", func(s *health.Snapshot) {
@@ -241,7 +230,7 @@ func TestEachFaultTriggersExactlyOneCheck(t *testing.T) {
 				}
 				continue
 			}
-			if c.State != test.state || !hasFacts(c.Detail, test.detail) || c.Meaning == "" || c.Remedy == "" {
+			if c.State != test.state || !message.Mentions(c.Detail, test.detail) || c.Meaning == "" || c.Remedy == "" {
 				t.Errorf("got %+v, want %s with advice and a detail containing %q", c, test.state, test.detail)
 			}
 		}
@@ -429,13 +418,13 @@ func TestQuorumCheckFailsAfterThreeMissedRounds(t *testing.T) {
 					t.Errorf("%s, after %d minutes: got %+v, want %s", name, minute+1, c, want)
 				}
 			}
-			want := "3 rounds...the cause for BTC-USD"
-			if c := n.watch(0, "quorum_reached"); c.State != health.Failing || !hasFacts(c.Detail, want) {
+			want := "3 rounds…the cause for BTC-USD"
+			if c := n.watch(0, "quorum_reached"); c.State != health.Failing || !message.Mentions(c.Detail, want) {
 				t.Errorf("%s: got %+v, want failing with %q", name, c, want)
 			}
 			n.LastRounds["BTC-USD"] = n.Policy.RoundAt(time.Now())
-			want = "1 of 2...ETH-USD...the cause for ETH-USD"
-			if c := n.watch(10*time.Second, "quorum_reached"); c.State != health.Warning || !hasFacts(c.Detail, want) {
+			want = "1 of 2…ETH-USD…the cause for ETH-USD"
+			if c := n.watch(10*time.Second, "quorum_reached"); c.State != health.Warning || !message.Mentions(c.Detail, want) {
 				t.Errorf("%s, one pair signed: got %+v, want a warning with %q", name, c, want)
 			}
 			n.signRound()
@@ -454,7 +443,7 @@ func TestQuorumCheckFailsWithoutFirstOrHeartbeatPrice(t *testing.T) {
 		n := newNode()
 		clear(n.LastRounds)
 		n.Policy.DeviationThreshold, n.Policy.Heartbeat = 5_000, time.Hour
-		if c := n.watch(0, "quorum_reached"); c.State != health.Failing || !hasFacts(c.Detail, "no ...price...yet") {
+		if c := n.watch(0, "quorum_reached"); c.State != health.Failing || !message.Mentions(c.Detail, "no …price…yet") {
 			t.Errorf("before the first price: got %+v, want failing because nothing is signed yet", c)
 		}
 		n.signRound()
@@ -479,13 +468,13 @@ func TestBacklogCheckWarnsThenFails(t *testing.T) {
 			text  string
 		}{
 			{90 * time.Second, health.OK, "100 prices pending"},
-			{10 * time.Second, health.Warning, "100 prices...1m40s...1m30s"},
+			{10 * time.Second, health.Warning, "100 prices…1m40s…1m30s"},
 			{80 * time.Second, health.Warning, "3m0s ago"},
 			{10 * time.Second, health.Failing, "nothing stored for 3m10s"},
 		} {
 			n.watch(step.wait, "backlog")
 			n.restart()
-			if c := n.watch(0, "backlog"); c.State != step.state || !hasFacts(c.Detail, step.text) {
+			if c := n.watch(0, "backlog"); c.State != step.state || !message.Mentions(c.Detail, step.text) {
 				t.Errorf("got %+v, want %s with %q", c, step.state, step.text)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // A source is frozen once its price hasn't moved for both an hour and six rounds, unless the pair is pegged or its
@@ -64,8 +65,8 @@ func TestSourceStaysFrozenAcrossSkippedRounds(t *testing.T) {
 		texts := []string{"3000", "x"}[i%2]
 		h.Fetched(consensus.Attempt{Round: first + consensus.Round(600*i)}, []price.Quote{quoteOf(t, eth, texts)})
 	}
-	want := "ETH-USD...3000..." + input.FormatTime(first.Start())
-	if s := h.Sources()[0]; !hasFacts(s.Frozen, want) || s.NotAsked != 1 {
+	want := "ETH-USD…3000…" + input.FormatTime(first.Start())
+	if s := h.Sources()[0]; !message.Mentions(s.Frozen, want) || s.NotAsked != 1 {
 		t.Errorf("got %+v, want Frozen with %q and NotAsked = 1", s, want)
 	}
 }

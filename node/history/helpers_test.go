@@ -3,7 +3,6 @@ package history_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -149,16 +148,4 @@ func (n *network) add(
 // all returns the same ETH price for every node.
 func (n *network) all(text string) []map[price.Pair]string {
 	return slices.Repeat([]map[price.Pair]string{{eth: text}}, len(n.nodes))
-}
-
-// hasFacts reports whether text contains the parts of facts in order. "..." separates the parts, and stands for
-// wording that is free to change.
-func hasFacts(text, facts string) bool {
-	for fact := range strings.SplitSeq(facts, "...") {
-		var found bool
-		if _, text, found = strings.Cut(text, fact); !found {
-			return false
-		}
-	}
-	return true
 }

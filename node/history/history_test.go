@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/test/message"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -91,12 +92,12 @@ func TestRoundExplainsWhyAPriceIsMissing(t *testing.T) {
 		passive int
 		reason  string
 	}{
-		"two observe the pair":     {see("3000", "3001", "-", "-"), 0, "2 of 3...observations"},
-		"two are offline":          {see("3000", "3001", "", ""), 0, "2 of 3...observations"},
-		"two markets":              {see("3000", "3001", "4000", "4001"), 0, "2 of 4...agree...3...majority"},
+		"two observe the pair":     {see("3000", "3001", "-", "-"), 0, "2 of 3…observations"},
+		"two are offline":          {see("3000", "3001", "", ""), 0, "2 of 3…observations"},
+		"two markets":              {see("3000", "3001", "4000", "4001"), 0, "2 of 4…agree…3…majority"},
 		"nobody observes the pair": {see("-", "-", "-", "-"), 0, "no observations"},
 		"nobody observes anything": {see("", "", "", ""), 0, "no observations"},
-		"two don't sign":           {see("3000", "3001", "3002", "3003"), 2, "2 of 3...signatures"},
+		"two don't sign":           {see("3000", "3001", "3002", "3003"), 2, "2 of 3…signatures"},
 		"there is a price":         {see("3000", "3001", "3002", "3003"), 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -106,7 +107,7 @@ func TestRoundExplainsWhyAPriceIsMissing(t *testing.T) {
 			h := n.history()
 			n.add(t, h, first, test.seen...)
 			r := h.Rounds(nil, history.Query{Pair: eth}, at(first, time.Minute))[0]
-			if p := r.Prices[0]; len(r.Prices) != 1 || !hasFacts(p.Reason, test.reason) || (p.Reason == "") != (test.reason == "") ||
+			if p := r.Prices[0]; len(r.Prices) != 1 || !message.Mentions(p.Reason, test.reason) || (p.Reason == "") != (test.reason == "") ||
 				(p.State == history.Missing) != (test.reason != "") {
 				t.Errorf("got %+v, want one price with the reason %q", r.Prices, test.reason)
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // An overloaded node fetches its pairs in turn. That must neither hide a source's problem nor invent one.
@@ -18,7 +19,7 @@ func TestSourceProblemsSurviveFetchingPairsInTurn(t *testing.T) {
 		rounds            int
 	}{
 		"healthy":                {"3000 3000 3000", "90000 90000 90000", "", 0},
-		"one pair is an outlier": {"3100 3000 3000", "90000 90000 90000", "ETH-USD...3.33%", 3},
+		"one pair is an outlier": {"3100 3000 3000", "90000 90000 90000", "ETH-USD…3.33%", 3},
 		"one pair is unlisted":   {"3000 3000 3000", unlisted, "", 0},
 		"all pairs are unlisted": {unlisted, unlisted, "no price: pair not listed", 6},
 		"source is down":         {"- 3000 3000", "- 90000 90000", "no price: status 503", 7},
@@ -34,7 +35,7 @@ func TestSourceProblemsSurviveFetchingPairsInTurn(t *testing.T) {
 				}
 				h.Fetched(consensus.Attempt{Round: first + 30*consensus.Round(i)}, []price.Quote{q})
 			}
-			if s := h.Sources()[0]; !hasFacts(s.Problem, c.problem) || (s.Problem == "") != (c.problem == "") ||
+			if s := h.Sources()[0]; !message.Mentions(s.Problem, c.problem) || (s.Problem == "") != (c.problem == "") ||
 				s.Rounds != c.rounds || s.NotAsked != 0 {
 				t.Errorf("got %+v, want %q for %d rounds", s, c.problem, c.rounds)
 			}

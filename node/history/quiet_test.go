@@ -7,6 +7,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // A round in which no price moved is not missing anything. A node whose prices differ from the others' still finds
@@ -33,8 +34,8 @@ func TestQuietRoundHoldsPriceAndTracksOwnOutliers(t *testing.T) {
 		h.Ended(states[len(states)-1:])
 	}
 	got := h.Rounds(nil, history.Query{}, at(last, interval))[0].Prices[0]
-	const want = "0.5%...3280.25...08:00:00Z"
-	if got.State != history.Quiet || !hasFacts(got.Reason, want) || got.Held.String() != "3280.25" {
+	const want = "0.5%…3280.25…08:00:00Z"
+	if got.State != history.Quiet || !message.Mentions(got.Reason, want) || got.Held.String() != "3280.25" {
 		t.Errorf("got state %s, held price %s and reason %q; want quiet, 3280.25 and %q",
 			got.State, got.Held, got.Reason, want)
 	}

@@ -176,8 +176,8 @@ func TestDuplicateKeyWarnsUntilOneNodeStops(t *testing.T) { //nolint:paralleltes
 					for _, peer := range n.Nodes[:3] {
 						wantCheck(n, peer, "duplicate_key", health.Warning, original.Signer().Short()+" is running twice")
 					}
-					wantCheck(n, original, "duplicate_key", health.Warning, "same key")
-					wantCheck(n, clone, "duplicate_key", health.Warning, "same key")
+					wantCheck(n, original, "duplicate_key", health.Warning, "another node", "same key")
+					wantCheck(n, clone, "duplicate_key", health.Warning, "another node", "same key")
 				}
 
 				original.Stop() // this completes an ordinary move

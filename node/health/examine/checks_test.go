@@ -14,11 +14,12 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 func wantCheck(t *testing.T, c health.Check, state health.State, detail string) {
 	t.Helper()
-	if c.State != state || !hasFacts(c.Detail, detail) {
+	if c.State != state || !message.Mentions(c.Detail, detail) {
 		t.Errorf("got %+v, want %s with %q", c, state, detail)
 	}
 }
@@ -29,7 +30,7 @@ func TestBootstrapIsProbedWithTemporaryKey(t *testing.T) {
 	cfg := validConfig(t)
 	cfg.PrivateKey = signing.Key{}
 	checks := run(t, cfg)
-	wantCheck(t, checks["bootstrap"], health.OK, "1 of 1...responded...not tried")
+	wantCheck(t, checks["bootstrap"], health.OK, "1 of 1…responded…not tried")
 	wantCheck(t, checks["membership"], health.OK, "not tried")
 
 	otherKey := cfg
@@ -96,7 +97,7 @@ func TestOwnBootstrapAddressIsSkipped(t *testing.T) {
 	}
 	own := peer.AddrInfo{ID: id, Addrs: []multiaddr.Multiaddr{tcp(closedAddress(t))}}
 	cfg.BootstrapAddr = append(cfg.BootstrapAddr, own)
-	wantCheck(t, run(t, cfg)["bootstrap"], health.OK, "1 of 1...accepted")
+	wantCheck(t, run(t, cfg)["bootstrap"], health.OK, "1 of 1…accepted")
 	cfg.BootstrapAddr = []peer.AddrInfo{own}
 	wantCheck(t, run(t, cfg)["bootstrap"], health.OK, "only bootstrap node")
 }
@@ -132,5 +133,5 @@ func TestBootstrapCheckNamesUnreachableCurrentMember(t *testing.T) {
 		return run(t, cfg)["bootstrap"]
 	}
 	wantCheck(t, check("2126-01-01T00:00Z"), warning, "beta: ")
-	wantCheck(t, check("2000-01-01T00:00Z"), health.OK, "1 of 1...accepted")
+	wantCheck(t, check("2000-01-01T00:00Z"), health.OK, "1 of 1…accepted")
 }

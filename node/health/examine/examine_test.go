@@ -28,6 +28,7 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/health/examine"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 const (
@@ -175,11 +176,11 @@ func TestValidConfigPassesAllChecksAndWritesNothing(t *testing.T) {
 	for name, detail := range map[string]string{
 		"settings": "valid", "key": cfg.PrivateKey.Address().String(), "node": "no node is running", "data_folder": "is writable",
 		"disk": "MiB free", "ports": "available", "clock": "a few seconds", "price": "ETH-USD is 3000.5\n  coinbase 3000.5 in ", "live_prices": "",
-		"store": "prices.db", "bootstrap": "1 of 1...accepted", "announced": "127.0.0.1",
+		"store": "prices.db", "bootstrap": "1 of 1…accepted", "announced": "127.0.0.1",
 		"membership": "is a member", "development_key": "not a known", "open_network": "4 members",
 		"quorum_size": "3", "report_size": "KiB", "journal": "is usable",
 	} {
-		if c, found := checks[name]; !found || c.State != health.OK || !hasFacts(c.Detail, detail) {
+		if c, found := checks[name]; !found || c.State != health.OK || !message.Mentions(c.Detail, detail) {
 			t.Errorf("%s: got %+v, want ok with %q", name, c, detail)
 		}
 		delete(checks, name)
@@ -200,18 +201,6 @@ func setFutureSchemaVersion(t *testing.T, path string) {
 		t.Fatal(err)
 	}
 	_ = db.Close()
-}
-
-// hasFacts reports whether text contains the parts of facts in order. "..." separates the parts, and stands for
-// wording that is free to change.
-func hasFacts(text, facts string) bool {
-	for fact := range strings.SplitSeq(facts, "...") {
-		var found bool
-		if _, text, found = strings.Cut(text, fact); !found {
-			return false
-		}
-	}
-	return true
 }
 
 // fault describes a problem with the settings, and the check that must report it.
@@ -326,14 +315,14 @@ func faults() map[string]fault {
 			t.Helper()
 			cfg.BootstrapAddr[0].Addrs = []multiaddr.Multiaddr{tcp(closedAddress(t))}
 		}},
-		"not admitted": {"bootstrap", failing, "not...allowed", func(t *testing.T, cfg *config.Config) {
+		"not admitted": {"bootstrap", failing, "not…allowed", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
 			cfg.BootstrapAddr = []peer.AddrInfo{bootstrap(t)}
 		}},
-		"another network": {"bootstrap", failing, "network gossip-price...this node...other", func(_ *testing.T, cfg *config.Config) {
+		"another network": {"bootstrap", failing, "network gossip-price…this node…other", func(_ *testing.T, cfg *config.Config) {
 			cfg.Network = "other"
 		}},
-		"another protocol": {"bootstrap", failing, "version 3...version 2...upgrade this node", func(t *testing.T, cfg *config.Config) {
+		"another protocol": {"bootstrap", failing, "version 3…version 2…upgrade this node", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
 			cfg.BootstrapAddr = []peer.AddrInfo{newerBootstrap(t)}
 		}},
@@ -389,7 +378,7 @@ func TestEachFaultTriggersItsOwnCheck(t *testing.T) {
 					t.Errorf("check %s is missing, want it reported despite the fault", name)
 				}
 			}
-			if c := checks[test.check]; c.State != test.state || !hasFacts(c.Detail, test.detail) {
+			if c := checks[test.check]; c.State != test.state || !message.Mentions(c.Detail, test.detail) {
 				t.Errorf("got %+v, want %s with %q", c, test.state, test.detail)
 			}
 			if c := checks[test.check]; !strings.Contains(c.Remedy, remedies[name]) {
@@ -491,13 +480,13 @@ func TestAdviceExplainsHowToPriceMissingPairs(t *testing.T) {
 			"\nETH-USD is 3000\n  coinbase 3000 in ", "\nXYZ-USD has no price\n",
 		},
 		checks["price"].Remedy: {
-			"median...BTC-USD at ...GP_PRICERULE=median...conversion...XYZ-USD at ",
+			"median…BTC-USD at …GP_PRICERULE=median…\n…conversion…XYZ-USD at ",
 			"pairs:\n  XYZ-USD: {sources: [coinbase-exchange:USDT, kraken:USDT, ",
 		},
-		checks["sources"].Detail: {"coinbase...only...LONE-USD"},
+		checks["sources"].Detail: {"coinbase…only…LONE-USD"},
 	} {
 		for _, part := range parts {
-			if !hasFacts(text, part) {
+			if !message.Mentions(text, part) {
 				t.Errorf("%q is missing from\n%s", part, text)
 			}
 		}
