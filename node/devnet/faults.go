@@ -62,25 +62,11 @@ func (d *devnet) announceFaults() {
 		fmt.Fprintf(d.Out, "Simulated faults, starting after %s: %s.\n", d.FaultsAfter, strings.Join(faults, ", "))
 	}
 	primary, _, _ := strings.Cut(d.settings.Sources[0], ":")
-	if fault, isFaulty := d.Faults[primary]; isFaulty && d.settings.PriceRule == source.First {
-		fmt.Fprintln(d.Out, d.predictEffect(primary, fault))
+	if _, isFaulty := d.Faults[primary]; isFaulty && d.settings.PriceRule == source.First {
+		fmt.Fprintf(d.Out, "Nodes sign the price of their primary source, %s, even if it is skewed. They sign nothing "+
+			"while it is offline or the other sources contradict it. To use the median of all sources instead, set "+
+			"GP_PRICERULE=median.\n", primary)
 	}
-}
-
-// predictEffect describes what a fault of the primary source does to the price under the rule "first".
-func (d *devnet) predictEffect(primary string, fault source.Fault) string {
-	const stops = "Nodes sign nothing while their primary source, %s, is %s. To keep signing, set GP_PRICERULE=median."
-	switch {
-	case fault.Silent || fault.Status != 0:
-		return fmt.Sprintf(stops, primary, "offline")
-	case uint64(max(fault.Lie, -fault.Lie)) <= d.settings.MaxDeviation:
-		return fmt.Sprintf("Nodes sign the skewed price of their primary source, %s, because it is within "+
-			"GP_MAXDEVIATION (%s).", primary, global.Percent(d.settings.MaxDeviation, -1))
-	case len(d.settings.Sources) < 3:
-		return fmt.Sprintf("Nodes may sign the skewed price of their primary source, %s, because it takes "+
-			"two other sources to outvote it.", primary)
-	}
-	return fmt.Sprintf(stops, primary, "contradicted by the other sources")
 }
 
 // activeFault returns the fault of a node or exchange, once the faults have begun.
