@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	stage = 500 * time.Millisecond // S
+	stage = 500 * time.Millisecond // the stage length, S in the specification
 	skew  = 5 * time.Second
 	round = consensus.Round(1_800_000_000)
 )

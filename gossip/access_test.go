@@ -135,7 +135,7 @@ func TestHostThatCannotListenFails(t *testing.T) {
 	}
 }
 
-func TestHostAnnouncesExternalOrRoutableAddresses(t *testing.T) {
+func TestHostAnnouncesExternalOrNonLoopbackAddresses(t *testing.T) {
 	t.Parallel()
 	outside := addrs("/dns4/oracle.example/tcp/8000")
 	h := newHost(t, gossip.HostConfig{Listen: loopback(), External: outside})

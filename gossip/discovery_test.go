@@ -121,15 +121,15 @@ func TestNetworksOnOneBootstrapDoNotMix(t *testing.T) {
 	if err := x.host.Connect(t.Context(), a.info()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "mesh of red", meshed(a, b))
+	eventually(t, "the red nodes to join each other's mesh", meshed(a, b))
 	if err := x.host.Connect(t.Context(), y.info()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "mesh of blue", meshed(x, y))
+	eventually(t, "the blue nodes to join each other's mesh", meshed(x, y))
 	a.publish(t, "red")
 	x.publish(t, "blue")
-	eventually(t, "red", received("red", b))
-	eventually(t, "blue", received("blue", y))
+	eventually(t, "b to receive the red message", received("red", b))
+	eventually(t, "y to receive the blue message", received("blue", y))
 	if n := b.inbox.count("blue") + a.inbox.count("blue") + x.inbox.count("red") + y.inbox.count("red"); n != 0 {
 		t.Errorf("%d messages crossed networks, want 0", n)
 	}

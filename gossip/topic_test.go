@@ -7,19 +7,20 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
+// A message that failed because there were no peers must be delivered when it is published again.
 func TestPublishFailsIfTooLargeOrWithoutPeers(t *testing.T) {
 	t.Parallel()
 	a := start(t, gossip.HostConfig{}, gossip.Config{})
 	if err := a.Topic(reports).Publish(t.Context(), make([]byte, 1025)); !errors.Is(err, gossip.ErrTooLarge) {
-		t.Errorf("publish: %v, want %v", err, gossip.ErrTooLarge)
+		t.Errorf("Publish of 1025 bytes = %v, want %v", err, gossip.ErrTooLarge)
 	}
 	if err := a.Topic(reports).Publish(t.Context(), []byte("x")); !errors.Is(err, gossip.ErrNoPeers) {
-		t.Fatalf("publish: %v, want %v", err, gossip.ErrNoPeers)
+		t.Fatalf("Publish without peers = %v, want %v", err, gossip.ErrNoPeers)
 	}
 	b := start(t, gossip.HostConfig{}, a.via())
 	eventually(t, "mesh", meshed(a, b))
 	a.publish(t, "x") // the failed publish must not have marked these bytes as seen
-	eventually(t, "delivery", received("x", b))
+	eventually(t, "b to receive the republished message", received("x", b))
 }
 
 func TestSameBytesAreDeliveredOnEachTopic(t *testing.T) {

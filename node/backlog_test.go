@@ -49,7 +49,7 @@ func TestLatePairRaisesNoBacklogAlert(t *testing.T) { //nolint:paralleltest // s
 
 // The first row is tampered with after its writer has seen it, so the writer still claims that it is stored. Every
 // other node finds the invalid row in its own turn, and must then warn.
-func TestBacklogDistrustsOneMember(t *testing.T) { //nolint:paralleltest // see simulate
+func TestBacklogWarnsOfInvalidRowDespiteWritersClaim(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.StartAll()
 		pass(70 * time.Second) // the first row is stored, and no other node has read it yet

@@ -11,8 +11,9 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// The test connects through a pooler that drops startup parameters, followed by PgBouncer in transaction mode.
-func TestPostgresContractHoldsThroughPoolers(t *testing.T) {
+// The store's conformance suite runs through a pooler that drops startup parameters, followed by PgBouncer in
+// transaction mode. The server has unusual date, encoding and escaping settings.
+func TestPostgresStoreWorksThroughPoolers(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t,
 		"-c", "datestyle=SQL,DMY", "-c", "timezone=Asia/Kolkata", "-c", "intervalstyle=sql_standard",
@@ -43,7 +44,7 @@ func TestPostgresContractHoldsThroughPoolers(t *testing.T) {
 		run(t, public, "UPDATE apart.price_store SET id = 'apart'; DROP TABLE public.prices")
 		prices := openPrices(t, apart)
 		if id, err := prices.Check(t.Context()); id != "apart" || err != nil {
-			t.Errorf("Check = %q, %v; want the store in the schema of the URL", id, err)
+			t.Errorf("Check = %q, %v; want %q, the store in the URL's search_path", id, err, "apart")
 		}
 		if _, missing, err := prices.Rights(t.Context()); len(missing) > 0 || err != nil {
 			t.Errorf("Rights = missing %q, %v; want none missing", missing, err)

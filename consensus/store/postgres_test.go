@@ -23,7 +23,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-func TestPostgresMeetsStoreContract(t *testing.T) {
+func TestPostgresPassesConformanceSuite(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	storetest.Run(t, func(t *testing.T) string { return migrated(t, server) }, run)

@@ -14,7 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-func TestSQLiteMeetsStoreContract(t *testing.T) {
+func TestSQLitePassesConformanceSuite(t *testing.T) {
 	t.Parallel()
 	storetest.Run(t, func(t *testing.T) string {
 		t.Helper()

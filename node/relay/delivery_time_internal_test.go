@@ -11,7 +11,6 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// docs/guides/relay.md quotes some of these cases.
 func TestDeliveryTimeScalesWithChainAndLoad(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

@@ -108,7 +108,8 @@ func TestAcceptsPeerWithoutEarlyMultiplexer(t *testing.T) {
 	}
 }
 
-func TestRejectsWrongPeers(t *testing.T) {
+// An impostor presents another peer's public key, but signs with its own private key.
+func TestHandshakeRejectsUnexpectedPeersAndImpostors(t *testing.T) {
 	t.Parallel()
 	self, victim := ours(newKey()), newKey()
 	fake := upstream(impostor{newKey(), victim.GetPublic()})

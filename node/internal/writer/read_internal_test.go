@@ -166,7 +166,7 @@ func tableChanges() []string {
 }
 
 // However the table is tampered with, the writer counts a price as stored only if readers find a valid row for it.
-func TestWriterRejectsChangedRows(t *testing.T) {
+func TestWriterCountsOnlyValidRowsAsStored(t *testing.T) {
 	t.Parallel()
 	c := newReadCase(t, postgrestest.Start(t), `DO $$ DECLARE name text; BEGIN
 		FOR name IN SELECT conname FROM pg_constraint WHERE conrelid = 'prices'::regclass AND contype <> 'n' LOOP

@@ -364,8 +364,9 @@ func TestInvalidRowIsReportedEvenIfInsertFails(t *testing.T) {
 	}
 }
 
-// A node that isn't the window's writer still stores a missing price, unless its roster may be outdated.
-func TestWriterCoversForOthersUnlessOutvoted(t *testing.T) {
+// A node that isn't the window's writer still stores a missing price, unless most members have another roster. If
+// the price has only just become due, the node waits one window, because the writer may still be inserting it.
+func TestNonWriterStoresMissingPricesUnlessRosterDiffers(t *testing.T) {
 	t.Parallel()
 	prices, network := newSharedStore(t), writeNetwork(t)
 	w := newTestWriter(t, network, prices)
@@ -382,7 +383,7 @@ func TestWriterCoversForOthersUnlessOutvoted(t *testing.T) {
 	}
 	w.outvoted.Store(false)
 	if state := w.turn(t); state.Backlog.Waiting != 0 || len(prices.rows(t)) != 2 || !state.Stored.Equal(w.now) {
-		t.Errorf("with the right roster: got state %+v and %d rows, want 2 rows, the last stored just now",
+		t.Errorf("once the rosters match: got state %+v and %d rows, want 0 pending and 2 rows, the last stored just now",
 			state, len(prices.rows(t)))
 	}
 
