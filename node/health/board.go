@@ -15,6 +15,10 @@ const (
 	debounceTime = 3 * time.Second
 	// minGap is the minimum time between snapshots, no matter how often the board is queried.
 	minGap = 100 * time.Millisecond
+	// On an overloaded node, a snapshot is slow and competes with signing. The gap is therefore gapFactor times
+	// as long as the last snapshot took, up to maxGap.
+	gapFactor = 20
+	maxGap    = 15 * time.Second
 )
 
 // Board runs the checks of a running node and debounces them. It is safe for concurrent use.
@@ -22,12 +26,12 @@ type Board struct {
 	snapshot func() Snapshot
 	now      func() time.Time // wall clock for Check.Since; durations use the monotonic clock
 
-	mu        sync.Mutex // guards the fields below; held while a snapshot is taken and evaluated
-	refreshed time.Time  // when the last snapshot was taken; zero before the first
-	wasReady  bool       // the node has been ready at least once
-	inGrace   bool       // as of the last snapshot
-	run       run
-	entries   []entry // one per rule that applies to this kind of node
+	mu       sync.Mutex // guards the fields below; held while a snapshot is taken and evaluated
+	due      time.Time  // the earliest time for the next snapshot
+	wasReady bool       // the node has been ready at least once
+	inGrace  bool       // as of the last snapshot
+	run      run
+	entries  []entry // one per rule that applies to this kind of node
 }
 
 // run is the state that checks need across snapshots.
@@ -102,12 +106,11 @@ func (b *Board) Look() {
 // refresh evaluates all rules on a new snapshot. The caller holds b.mu.
 func (b *Board) refresh() {
 	now := time.Now()
-	if now.Sub(b.refreshed) < minGap {
+	if now.Before(b.due) {
 		return
 	}
-	b.refreshed = now
-
 	s := b.snapshot()
+	b.due = now.Add(min(max(gapFactor*time.Since(now), minGap), maxGap))
 	b.run.recordOutvoted(&s)
 	s.run = b.run
 	b.inGrace = inGrace(&s)

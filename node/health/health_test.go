@@ -361,6 +361,32 @@ func (n *node) watch(d time.Duration, name string) health.Check {
 	return checks[slices.IndexFunc(checks, func(c health.Check) bool { return c.Name == name })]
 }
 
+// On an overloaded node, snapshots are slow. Taking one every period would use the CPU that signing needs.
+func TestBoardTakesSlowSnapshotsLessOften(t *testing.T) {
+	t.Parallel()
+	for took, wantGap := range map[time.Duration]time.Duration{
+		10 * time.Millisecond:  health.Period,
+		400 * time.Millisecond: 9 * time.Second,
+		2 * time.Second:        15 * time.Second,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var starts []time.Time
+			board := health.NewBoard(func() health.Snapshot {
+				starts = append(starts, time.Now())
+				<-time.After(took)
+				return healthySnapshot()
+			}, time.Now, false)
+			for range 10 {
+				board.Look()
+				<-time.After(global.UntilTick(health.Period))
+			}
+			if gap := starts[1].Sub(starts[0]); gap != wantGap {
+				t.Errorf("snapshots that take %s are %s apart, want %s", took, gap, wantGap)
+			}
+		})
+	}
+}
+
 // A check reports a new state, better or worse, only after it has lasted 3 s. Until the node is first ready, every
 // change is reported at once.
 func TestBoardDebouncesStateChanges(t *testing.T) {
