@@ -108,6 +108,9 @@ func Judge(policy *consensus.Policy, e *Evidence, pairs []price.Pair) []Verdict 
 		v.poll, v.index, v.Pair = p, k, pair
 		e.addOutcome(v, nextSigned)
 		v.decide(e.Running && !hasAll)
+		if !v.Signed && v.Priced > 0 { // under overload, nobody observes most pairs
+			v.Signers = e.bestSigners(pair)
+		}
 		if seek(e.Halted, &nextHalted, pair) && !v.Settled() {
 			v.halt()
 		}
@@ -156,7 +159,7 @@ func seek(list []price.Pair, next *int, pair price.Pair) bool {
 	return false
 }
 
-// addOutcome records whether the pair was signed or needed no price, and otherwise who tried to sign it.
+// addOutcome records whether the pair was signed or needed no price.
 func (e *Evidence) addOutcome(v *Verdict, next []int) {
 	for i, c := range e.Certificates {
 		if v.Signed = seek(c.Pairs, &next[i], v.Pair); v.Signed {
@@ -172,11 +175,16 @@ func (e *Evidence) addOutcome(v *Verdict, next []int) {
 	if i, found := slices.BinarySearchFunc(e.Quiet, v.Pair, byPair); found {
 		v.Quiet = &e.Quiet[i]
 	}
+}
+
+// bestSigners returns the signers of the best supported report that includes the pair.
+func (e *Evidence) bestSigners(pair price.Pair) (signers []consensus.Signed) {
 	for _, p := range e.Proposals {
-		if len(p.Signed) > len(v.Signers) && p.Answer(v.Pair) != nil {
-			v.Signers = p.Signed
+		if len(p.Signed) > len(signers) && p.Answer(pair) != nil {
+			signers = p.Signed
 		}
 	}
+	return signers
 }
 
 // decide compares the prices. mayChange is set if more prices are expected.

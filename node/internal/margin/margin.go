@@ -80,18 +80,22 @@ func Weakest(n *members.Network, verdicts []*agreement.Verdict) (weakest *member
 	if active := slices.DeleteFunc(slices.Clone(verdicts), func(v *agreement.Verdict) bool { return v.Halted }); len(active) > 0 {
 		verdicts = active
 	}
-	var margin members.Margin
+	if len(verdicts) == 0 {
+		return nil
+	}
+	worst, count, lowest := verdicts[0], 0, 0
 	others := 0 // further pairs with the same margin
 	for i, v := range verdicts {
 		if i == 0 || !isAlike(v, verdicts[i-1]) {
-			margin = assess(n, v)
+			count, _ = countMembers(n, v, func(*members.Member, string) {})
 		}
-		if weakest == nil || margin.Failures < weakest.Failures {
-			weakest, others = new(margin), 0
-		} else if margin.Failures == weakest.Failures {
+		if i == 0 || count < lowest {
+			worst, lowest, others = v, count, 0
+		} else if count == lowest {
 			others++
 		}
 	}
+	weakest = new(assess(n, worst))
 	if others > 0 && weakest.Excluded > 0 {
 		weakest.Text += ", and the margin is the same for " + global.Plural(others, "other pair")
 	}
@@ -104,28 +108,15 @@ func isAlike(a, b *agreement.Verdict) bool {
 	return a.Attempt == b.Attempt && a.Settled() && b.Settled() && (isUnanimous || a.HasSameStances(b))
 }
 
-// assess returns one pair's safety margin. A member counts if it is online and v has nothing against it.
-func assess(n *members.Network, v *agreement.Verdict) members.Margin {
-	quorum := n.Roster.Quorum
-	isConclusive := IsConclusive(n, v) && !v.Halted
-	verb, basis := "agree on "+string(v.Pair), "as of round "+input.FormatClock(v.Round.Start())
-	missesSignatures := v.Final && !v.Settled() && v.Agreeing >= v.Quorum && len(v.Signers) < v.Quorum
-	switch {
-	case v.Halted:
-		verb, basis = "are available", string(v.Pair)+" is halted"
-	case !isConclusive:
-		verb, basis = "are available", "not all prices compared yet"
-	case missesSignatures:
-		verb = "signed " + string(v.Pair)
-	}
-
-	var causes []string
-	count, total := 0, 0
+// countMembers returns how many members count toward a pair's quorum, and out of how many. A member counts if it is
+// online and v has nothing against it. exclude is called for each of the others.
+func countMembers(n *members.Network, v *agreement.Verdict, exclude func(*members.Member, string)) (count, total int) {
+	mayBeUnasked := (v.Open || len(n.Members) > consensus.MaxSigners) && IsConclusive(n, v) && !v.Halted
 	for i := range n.Members {
 		m := &n.Members[i]
 		vote := v.Of(m.Address)
 		// In a small roster, a member that wasn't asked has joined since, and will observe from now on.
-		if vote.Stance == agreement.NotAsked && isConclusive && (v.Open || len(n.Members) > consensus.MaxSigners) {
+		if vote.Stance == agreement.NotAsked && mayBeUnasked {
 			continue
 		}
 		total++
@@ -134,20 +125,46 @@ func assess(n *members.Network, v *agreement.Verdict) members.Margin {
 		switch {
 		case !m.Online():
 			fault = "is offline"
-		case fault == "" && missesSignatures && !slices.ContainsFunc(v.Signers, hasSigned):
+		case fault == "" && missesSignatures(v) && !slices.ContainsFunc(v.Signers, hasSigned):
 			fault = "sent no signature"
 		}
 		if fault == "" {
 			count++
 		} else {
-			causes = append(causes, n.Names.Label(m.Address)+" "+fault)
+			exclude(m, fault)
 		}
 	}
-	count, total = min(count, consensus.MaxSigners), min(total, consensus.MaxSigners)
-
-	var details []string
 	if v.IsTie() {
-		count, details = min(count, v.Agreeing), []string{v.DescribeTie(n.Names)}
+		count = min(count, v.Agreeing)
+	}
+	return min(count, consensus.MaxSigners), min(total, consensus.MaxSigners)
+}
+
+// missesSignatures reports whether a quorum agreed on the price, but too few members signed it.
+func missesSignatures(v *agreement.Verdict) bool {
+	return v.Final && !v.Settled() && v.Agreeing >= v.Quorum && len(v.Signers) < v.Quorum
+}
+
+// assess returns one pair's safety margin, with a description.
+func assess(n *members.Network, v *agreement.Verdict) members.Margin {
+	quorum := n.Roster.Quorum
+	isConclusive := IsConclusive(n, v) && !v.Halted
+	verb, basis := "agree on "+string(v.Pair), "as of round "+input.FormatClock(v.Round.Start())
+	switch {
+	case v.Halted:
+		verb, basis = "are available", string(v.Pair)+" is halted"
+	case !isConclusive:
+		verb, basis = "are available", "not all prices compared yet"
+	case missesSignatures(v):
+		verb = "signed " + string(v.Pair)
+	}
+
+	var causes, details []string
+	count, total := countMembers(n, v, func(m *members.Member, fault string) {
+		causes = append(causes, n.Names.Label(m.Address)+" "+fault)
+	})
+	if v.IsTie() {
+		details = []string{v.DescribeTie(n.Names)}
 	}
 	text := fmt.Sprintf("only %d of the required %d members %s", count, quorum, verb)
 	if count >= quorum {
