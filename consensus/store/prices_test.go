@@ -117,7 +117,7 @@ func TestInsertContinuesPastRejectedRows(t *testing.T) {
 }
 
 // ReadBack is deprecated, but still exported.
-func TestReadBackReturnsPendingAndExtraRows(t *testing.T) {
+func TestReadBackFindsPendingRowsAndRowsRequestedByID(t *testing.T) {
 	t.Parallel()
 	prices := newWrittenFile(t)
 	certificate := storetest.FixedNetwork(t, network, 1, 1).Certify(t, first, 1, storetest.Pairs(3)...)

@@ -237,8 +237,8 @@ func TestRulesResistColludingSources(t *testing.T) {
 	})
 }
 
-// If at least two other sources agree within GP_MAXDEVIATION, and the primary is further than that from their median,
-// there is no price.
+// The first price is the primary's. There is no price if the primary fails, if two other sources agree on a price
+// more than GP_MAXDEVIATION (here 1%) from it, or if one source differs grossly and none confirms the primary.
 func TestFirstRuleVetoesAContradictedPrimary(t *testing.T) {
 	t.Parallel()
 	for prices, want := range map[string]string{
