@@ -26,4 +26,5 @@ for arch in amd64 arm64; do
   buildah build --quiet --format docker --platform "linux/$arch" --manifest "$LIST" "$tmp" >&2
 done
 buildah manifest push --quiet --all --format v2s2 --digestfile "$tmp/digest" "$LIST" "docker://$1" >&2
-cat "$tmp/digest"
+grep '^sha256:' "$tmp/digest" || # with --digestfile, some versions of buildah hide the error
+  die "pushing $1 failed: check the name, the registry's certificate and 'buildah login'"
