@@ -171,7 +171,7 @@ restore_and_compare() {
   wait_for 60 "beta serves a new price" serves_since http://127.0.0.1:9100 "$(date +%s)"
   for port in 9001 9100; do # verify fails, because both have a gap before the network started
     gossip-price prices --url "http://127.0.0.1:$port" --since 1h --csv | gossip-price verify --signers roster.txt \
-      --network acme --complete --pairs ETH-USD --from -1h --interval 10s >"audit-$port.txt" || true
+      --network acme --complete --pairs ETH-USD --from -1h --to now --interval 10s >"audit-$port.txt" || true
   done
   grep "^GAP .* $round to $round, rounds without a price: 1$" audit-9100.txt || die "no gap at $round: $(cat audit-9100.txt)"
   ! grep "^GAP .* $round to" audit-9001.txt || die "the intact database has the gap too"
