@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
 . scripts/lib.sh
 
-readonly CASES=TestFaultsCostNoRoundItsPrices
+readonly CASES=TestEveryRoundGetsPricesUnderFaults
 
 echo '| Case | Nodes | Rounds | Rounds without a price | Messages per round | Time to quorum, p50 / p99 (ms) |'
 echo '|---|---|---|---|---|---|'

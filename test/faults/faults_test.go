@@ -85,7 +85,7 @@ func restart(n *simulation.Network, round int) {
 }
 
 // Every 10-minute round must get all its prices, whatever the fault. With -v, the test prints a table of results.
-func TestFaultsCostNoRoundItsPrices(t *testing.T) { //nolint:paralleltest // see simulation.Run
+func TestEveryRoundGetsPricesUnderFaults(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	for _, f := range faults() { //nolint:paralleltest // as above
 		for _, size := range sizes() {
 			if f.messages != nil && f.messages[size.nodes] == 0 {
