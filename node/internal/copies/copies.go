@@ -6,7 +6,7 @@
 // across regions they arrive sooner than a lost packet can be retransmitted. When all members are directly
 // connected with low latency, the copies are wasted work.
 //
-// The price is that a connection that fails silently delays a message by one stage at each intermediate node. A busy
+// The cost is that a connection that fails silently delays a message by one stage at each intermediate node. A busy
 // node drops its copies at once, so if several connections fail together, it can lose rounds until it detects that.
 package copies
 
