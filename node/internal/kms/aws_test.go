@@ -123,6 +123,7 @@ func TestAWSAbandonsADeadConnection(t *testing.T) {
 		}
 		if !dead.CompareAndSwap(nil, r.RemoteAddr) && dead.Load() == r.RemoteAddr {
 			<-r.Context().Done()
+			panic(http.ErrAbortHandler) // a response could still reach the client while it closes the connection
 		}
 		fmt.Fprint(w, `{"Signature":"AA=="}`)
 	}))
