@@ -223,55 +223,6 @@ func firstRounds(records []record, limit int) []record {
 	return records
 }
 
-const selectRangeSQL = recordsWhere + "round BETWEEN ? AND ? ORDER BY round, certificates.number"
-
-// Index lists the certificates of the rounds from through until (inclusive), oldest first.
-func (j *Journal) Index(ctx context.Context, from, until consensus.Round) (list []Entry, err error) {
-	return queryJournal(ctx, j, "list certificates in", func(ctx context.Context, tx *sql.Tx) ([]Entry, error) {
-		records, err := j.selectRecords(ctx, tx, selectRangeSQL, from, until)
-		if err != nil {
-			return nil, err
-		}
-		var entries []Entry
-		for _, r := range records {
-			s, err := j.loadScope(ctx, tx, r)
-			if err != nil {
-				return nil, err
-			}
-			entries = append(entries, Entry{Round: r.round, Root: r.root, Term: &s.Term, Pairs: s.Pairs})
-		}
-		return entries, nil
-	})
-}
-
-// Reports returns the encoded wire.Report for each root, in order, stopping before they would exceed a
-// message of limit bytes. Unknown roots are skipped.
-func (j *Journal) Reports(
-	ctx context.Context, roots []signing.Digest, limit int,
-) (reports [][]byte, err error) {
-	const frame = 6 // protobuf tag and length prefix
-	const byRoot = "number = (SELECT number FROM certificates WHERE root = ? LIMIT 1)"
-	roots = slices.Clone(roots) // the transaction may outlive this call
-	return queryJournal(ctx, j, "read reports from", func(ctx context.Context, tx *sql.Tx) ([][]byte, error) {
-		var found [][]byte
-		size := 0
-		for _, root := range roots {
-			report, err := j.loadEncodedReport(ctx, tx, byRoot, root[:])
-			if err != nil {
-				return nil, err
-			}
-			size += frame + len(report)
-			if size > limit {
-				break
-			}
-			if len(report) > 0 {
-				found = append(found, report)
-			}
-		}
-		return found, nil
-	})
-}
-
 // Certificates returns up to limit certificates of the rounds from through until (inclusive), newest first.
 // It decodes their reports and rows, so it is far more expensive than Index.
 func (j *Journal) Certificates(

@@ -222,3 +222,41 @@ func BenchmarkKeep(b *testing.B) {
 		})
 	}
 }
+
+// Peers choose how much is read for their requests. A write that arrives during a long read must not wait for its end.
+func TestLongReadsLetWritesThrough(t *testing.T) {
+	t.Parallel()
+	w := storetest.FixedNetwork(t, network, 1, 1)
+	j := open(t, filepath.Join(t.TempDir(), "main.db"))
+	report := *w.Certify(t, first, 1).Report
+	var list []*consensus.Certificate
+	var roots []signing.Digest
+	for i, pair := range storetest.Pairs(1000) { // several pages, each ending in the middle of a round
+		report.Round, report.Root = first+consensus.Round(i/300), signing.Digest{byte(i), byte(i >> 8)}
+		list = append(list, &consensus.Certificate{Report: new(report), Pairs: []price.Pair{pair}})
+		roots = append(roots, report.Root)
+	}
+	keep(t, j, w, list...)
+	transactions := 0
+	j.DelayCommits(func() { transactions++ })
+	for name, read := range map[string]func() (int, error){
+		"Index": func() (int, error) {
+			entries, err := j.Index(t.Context(), first, first+10)
+			return len(entries), err
+		},
+		"Reports": func() (int, error) {
+			reports, err := j.Reports(t.Context(), roots, consensus.MaxFound)
+			return len(reports), err
+		},
+		"LastOfEachScope": func() (int, error) {
+			entries, err := j.LastOfEachScope(t.Context(), first, first+10)
+			return len(entries), err
+		},
+	} {
+		transactions = 0
+		if got, err := read(); err != nil || got != len(list) || transactions < 4 {
+			t.Errorf("%s: got %d certificates in %d transactions, error %v; want %d in at least 4",
+				name, got, transactions, err, len(list))
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
@@ -33,7 +34,7 @@ func journalCalls(j *store.Journal) map[string]journalCall {
 		"Keep":         {short, func(ctx context.Context) error { return errOf(j.Keep(ctx, store.Term{}, nil)) }},
 		"Index":        {short, func(ctx context.Context) error { return errOf(j.Index(ctx, 0, first)) }},
 		"Certificates": {short, func(ctx context.Context) error { return errOf(j.Certificates(ctx, 0, first, 9)) }},
-		"Reports":      {short, func(ctx context.Context) error { return errOf(j.Reports(ctx, nil, 9)) }},
+		"Reports":      {short, func(ctx context.Context) error { return errOf(j.Reports(ctx, make([]signing.Digest, 1), 9)) }},
 		"Due":          {short, func(ctx context.Context) error { return errOf(j.Due(ctx, now, 0, 9)) }},
 		"Mark":         {short, func(ctx context.Context) error { return j.Mark(ctx, now, nil) }},
 		"Backlog":      {short, func(ctx context.Context) error { return errOf(j.Backlog(ctx)) }},

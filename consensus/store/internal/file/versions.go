@@ -18,10 +18,10 @@ import (
 // Each kind of file has a directory with one migration per schema version: 000 creates the tables of release
 // 64e38eb, 001 migrates them to version 1, and so on. Never edit a released migration.
 //
-// To change the schema, add a migration such as journal/003_note.sql:
+// To change the schema, add a migration such as journal/004_note.sql:
 //
 //	ALTER TABLE certificates ADD COLUMN note TEXT NOT NULL DEFAULT '';
-//	INSERT INTO gossip_price_versions (number, oldest) VALUES (3, 0);
+//	INSERT INTO gossip_price_versions (number, oldest) VALUES (4, 0);
 //
 // Follow these rules:
 //
