@@ -46,12 +46,10 @@ func (r *reviewer) Run(ctx context.Context) {
 			global.Wait(ctx, reviewRetry)
 			continue
 		}
-		if r.policy.Members().Dated() {
-			r.syncer.syncSoon()
-		}
 		select {
 		case <-ctx.Done():
 		case <-r.rosterChanged:
+			r.syncer.syncAllSoon() // for the certificates that the old roster made the node ignore
 		}
 	}
 }
@@ -77,18 +75,26 @@ func (r *reviewer) shelveWithoutQuorum(ctx context.Context) error {
 	return nil
 }
 
-// suspectRounds returns, in ascending order, the rounds with certificates that were accepted under a
-// different roster. It reads only the index, and normally finds none.
-func (r *reviewer) suspectRounds(ctx context.Context) ([]consensus.Round, error) {
-	entries, err := r.journal.Index(ctx, 0, math.MaxInt64)
-	if err != nil {
-		return nil, err
-	}
-	var rounds []consensus.Round
-	for _, entry := range entries {
-		if !past.FromJournal(*entry.Term).Equal(r.policy.In(entry.Round)) {
-			rounds = append(rounds, entry.Round)
+// suspectRounds returns the rounds with certificates that were accepted under a different roster. It normally finds
+// none, without listing the journal.
+func (r *reviewer) suspectRounds(ctx context.Context) (rounds []consensus.Round, err error) {
+	isSuspect := func(e store.Entry) bool { return !past.FromJournal(*e.Term).Equal(r.policy.In(e.Round)) }
+	until := consensus.Round(math.MaxInt64)
+	for _, period := range slices.Backward(r.policy.Members().Periods()) {
+		from := consensus.Round(max(0, period.From.Unix()))
+		entries, err := r.journal.LastOfEachScope(ctx, from, until)
+		if slices.ContainsFunc(entries, isSuspect) {
+			entries, err = r.journal.Index(ctx, from, until)
 		}
+		if err != nil {
+			return nil, err
+		}
+		for _, entry := range entries {
+			if isSuspect(entry) {
+				rounds = append(rounds, entry.Round)
+			}
+		}
+		until = max(1, from) - 1
 	}
 	return slices.Compact(rounds), nil
 }
@@ -127,6 +133,7 @@ func (r *reviewer) shelve(ctx context.Context, failing []*consensus.Certificate)
 	if err := r.journal.Shelve(ctx, r.currentRound(), roots); err != nil {
 		return err
 	}
+	r.syncer.syncAllSoon()
 	log := logWithRounds(r.log, failing, roundOfCertificate)
 	log.Info("certificates shelved after roster change", "certificates", len(roots))
 	return nil

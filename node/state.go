@@ -38,6 +38,7 @@ type memory struct {
 	lastFetch     *fetchStatus
 	feed          *api.Feed
 	metrics       *metrics
+	restored      consensus.Round // the newest round in the journal at startup, or 0; never changes
 }
 
 const (
@@ -91,6 +92,7 @@ func restoreMemory(
 		metrics:       newMetrics(self, registerer),
 	}
 	for _, kept := range last {
+		m.restored = max(m.restored, kept.Round)
 		if !past.StillCounts(&self.policy, kept.Certificate) {
 			continue
 		}
@@ -125,17 +127,15 @@ func lastCertificates(ctx context.Context, self identity, journal *store.Journal
 }
 
 // lastRoundsOfPairs returns the latest round of each pair in GP_PAIRS, sorted and deduplicated. A quiet pair's round
-// can be as old as GP_HEARTBEAT, and a halted pair's several days old. It reads the journal backward in pages, so a
-// normal start reads only one.
+// can be as old as GP_HEARTBEAT, and a halted pair's several days old.
 func lastRoundsOfPairs(ctx context.Context, self identity, journal *store.Journal) ([]consensus.Round, error) {
-	maxAge, step := self.policy.Heartbeat, 100*self.policy.Interval
+	ages := []time.Duration{self.policy.Heartbeat}
 	if self.cfg.Feeds != nil {
-		maxAge = min(self.cfg.Archive, 7*24*time.Hour)
+		ages = append(ages, min(self.cfg.Archive, 7*24*time.Hour))
 	}
 	last := map[price.Pair]consensus.Round{}
-	for age := time.Duration(0); age <= maxAge && len(last) < len(self.policy.Pairs); age += step {
-		until := lastSecond(self.roundAgo(age), self.policy.Interval)
-		entries, err := journal.Index(ctx, self.roundAgo(min(age+step, maxAge)), until)
+	for _, age := range ages {
+		entries, err := journal.LastOfEachScope(ctx, self.roundAgo(age), lastSecond(self.currentRound(), self.policy.Interval))
 		if err != nil {
 			return nil, err
 		}
@@ -145,6 +145,9 @@ func lastRoundsOfPairs(ctx context.Context, self identity, journal *store.Journa
 					last[pair] = max(last[pair], entry.Round)
 				}
 			}
+		}
+		if len(last) == len(self.policy.Pairs) {
+			break
 		}
 	}
 	return slices.Compact(slices.Sorted(maps.Values(last))), nil

@@ -9,18 +9,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/time/rate"
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/gossip"
-	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
 // syncer fetches missed certificates from peers and hands them to the keeper. syncServer is the serving side.
@@ -32,7 +29,8 @@ type syncer struct {
 	link          *link
 	metrics       *metrics
 	missed        chan missedRound // capacity 1
-	syncRequested atomic.Bool      // set by syncSoon
+	syncRequested atomic.Bool      // set by syncAllSoon
+	restored      consensus.Round  // the newest round in the journal at startup
 	busy          sync.Map         // peers with a request in flight; a peer serves one request at a time
 }
 
@@ -46,6 +44,11 @@ const (
 	syncPeersOverloaded = 1
 	// peerPoll is how often the syncer looks for new peers.
 	peerPoll = 3 * time.Second
+	// syncPage is the number of old rounds that a routine catch-up compares at a time. It covers a whole day if rounds
+	// last five minutes or more.
+	syncPage = 300
+	// maxCompared limits the peers whose last catch-up is remembered.
+	maxCompared = 256
 )
 
 func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keeper) *syncer {
@@ -57,29 +60,52 @@ func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keep
 		link:     l,
 		metrics:  m.metrics,
 		missed:   make(chan missedRound, 1),
+		restored: m.restored,
 	}
 }
 
 // Run requests missed certificates from peers until ctx is canceled.
+//
+// A catch-up covers the rounds since the last one with the same peer, which repairs an outage or a partition at once.
+// Other gaps are rare, so the routine catch-ups search the older rounds one page at a time (rule 7.4).
 func (s *syncer) Run(ctx context.Context) {
 	var requests sync.WaitGroup
 	defer requests.Wait()
 	requests.Go(func() { s.fetchMissed(ctx) })
 	newcomers := rate.NewLimiter(rate.Every(syncInterval/syncPeers), syncPeers)
-	lastSync := time.Now()
+	compared, _ := lru.New[peer.ID, consensus.Round](maxCompared) // only fails for a size below 1
+	otherwise := s.restored                                       // for a peer that isn't in compared
+	lastSync, page := time.Now(), 0
 	var before []peer.ID
 	for global.Wait(ctx, global.UntilTick(peerPoll)) {
 		peers := s.syncCandidates()
 		syncRequested := s.syncRequested.Swap(false)
+		if syncRequested {
+			compared.Purge()
+			otherwise = 0
+		}
 		for i, id := range peers {
 			isRequested := syncRequested && i < syncPeers
 			isNew := !slices.Contains(before, id)
 			takeNewcomer := isNew && newcomers.Allow()
 			isDue := time.Since(lastSync) >= syncInterval // true for the first peer at most
-			if isRequested || takeNewcomer || isDue {
-				lastSync = time.Now()
-				requests.Go(func() { s.catchUp(ctx, id) })
+			if !isRequested && !takeNewcomer && !isDue {
+				continue
 			}
+			lastSync = time.Now()
+			since, found := compared.Get(id)
+			if !found {
+				since = otherwise
+			}
+			if isDue {
+				page++
+			}
+			now, oldPage := s.currentRound(), page
+			requests.Go(func() {
+				if s.catchUp(ctx, id, since, now, oldPage) {
+					compared.Add(id, now)
+				}
+			})
 		}
 		before = peers
 	}
@@ -114,8 +140,8 @@ func (s *syncer) fetchMissed(ctx context.Context) {
 	}
 }
 
-// syncSoon makes Run query two peers in its next pass.
-func (s *syncer) syncSoon() { s.syncRequested.Store(true) }
+// syncAllSoon makes Run forget its earlier catch-ups, and query two peers in its next pass.
+func (s *syncer) syncAllSoon() { s.syncRequested.Store(true) }
 
 // syncCandidates returns the topic peers in random order, members first.
 func (s *syncer) syncCandidates() []peer.ID {
@@ -133,16 +159,36 @@ func (s *syncer) syncCandidates() []peer.ID {
 	return append(members, others...)
 }
 
-// catchUp requests all missing certificates from a peer (rule 7.1). If the peer has a round of another interval,
-// it continues from there with a step that divides both. A smaller step may need several requests for the range.
-func (s *syncer) catchUp(ctx context.Context, id peer.ID) {
-	grid, until := s.policy, s.currentRound()
-	oldest := grid.WantFrom(until)
+// catchUp requests the missing certificates from one page before round since until round now, and reports whether it
+// succeeded. It also searches one older page, which the counter selects in rotation. A gap there is unlikely to be the
+// only one, so it then requests everything.
+func (s *syncer) catchUp(ctx context.Context, id peer.ID, since, now consensus.Round, counter int) bool {
+	oldest, step := s.policy.WantFrom(now), consensus.Round(s.policy.Interval/time.Second)
+	length := syncPage * step
+	pageBefore := func(r consensus.Round) consensus.Round { return max(oldest+length, r-r%step) - length }
+	from := pageBefore(min(since, now))
+	if _, ok := s.fetchRange(ctx, id, from, now); !ok || from == oldest {
+		return ok
+	}
+	pages := (now - oldest + length - 1) / length
+	until := now - consensus.Round(counter)%pages*length
+	if fetched, _ := s.fetchRange(ctx, id, pageBefore(until), until); fetched == 0 {
+		return true
+	}
+	return s.catchUp(ctx, id, 0, now, 0)
+}
+
+// fetchRange requests a range of rounds from a peer (rule 7.1), and returns the number of new certificates and whether
+// it succeeded. If the peer has a round of another interval, it continues from there with a step that divides both.
+// A smaller step may need several requests for the range.
+func (s *syncer) fetchRange(ctx context.Context, id peer.ID, oldest, until consensus.Round) (total int, _ bool) {
+	grid := s.policy
 	for ctx.Err() == nil {
 		from := max(oldest, grid.WantFrom(until))
 		fetched, last, ok := s.syncWithPeer(ctx, id, &grid, from, until)
 		switch step := consensus.Round(grid.Interval / time.Second); {
 		case fetched > 0: // the response may have been truncated
+			total += fetched
 		case last%step != 0:
 			for r := last; r%step != 0; { // Euclid's algorithm
 				r, step = step, r%step
@@ -151,9 +197,10 @@ func (s *syncer) catchUp(ctx context.Context, id peer.ID) {
 		case ok && from > oldest:
 			until = from - step
 		default:
-			return
+			return total, ok
 		}
 	}
+	return total, false
 }
 
 // fetchRound requests one round's certificates from count peers, and waits until they respond or ctx is done.
@@ -251,79 +298,4 @@ func (s *syncer) verifyFound(data []byte, from, until consensus.Round) ([]*conse
 		}
 	}
 	return certificates, nil
-}
-
-// syncServer serves peers' sync requests from the journal.
-type syncServer struct {
-	policy  consensus.Policy
-	journal *store.Journal
-}
-
-const (
-	// shortestCertificate is the approximate size, in bytes, of a certificate with one pair.
-	shortestCertificate = 512
-	// maxRoots limits the certificates in one response.
-	maxRoots = consensus.MaxFound / shortestCertificate
-)
-
-func syncProtocol(network string) string { return global.Topic(network, "sync") }
-
-// syncService returns the gossip service that routes sync requests to a syncServer.
-func syncService(policy consensus.Policy, journal *store.Journal) gossip.ServeConfig {
-	server := &syncServer{policy: policy, journal: journal}
-	return gossip.ServeConfig{
-		Protocol:    syncProtocol(policy.Network),
-		MaxRequest:  consensus.WireSize(consensus.MaxWant),
-		MaxResponse: consensus.WireSize(consensus.MaxFound),
-		Handler:     server.serveWant,
-	}
-}
-
-// serveWant returns a Found with the certificates that the requester is missing, oldest first (rule 7.1).
-// The requester can't say which rounds between its own it has, so it gets only the newest of those, at the end.
-func (s *syncServer) serveWant(ctx context.Context, _ peer.ID, request []byte) ([]byte, error) {
-	want, err := consensus.ReadWant(request)
-	if err != nil {
-		return nil, blameSender(err)
-	}
-	entries, err := s.journal.Index(ctx, want.From, lastSecond(want.Until, want.Interval))
-	if err != nil {
-		return nil, err
-	}
-	var roots, between []signing.Digest
-	for _, entry := range entries {
-		switch {
-		case !want.LacksAny(entry.Round, entry.Pairs) || !s.stillCounts(entry):
-		case entry.Round%consensus.Round(want.Interval/time.Second) == 0:
-			roots = append(roots, entry.Root)
-		default:
-			between = append(between[:0], entry.Root)
-		}
-		if len(roots) == maxRoots {
-			break
-		}
-	}
-	reports, err := s.journal.Reports(ctx, append(roots, between...), consensus.MaxFound)
-	if err != nil {
-		return nil, err
-	}
-	return encodeFound(reports), nil
-}
-
-// stillCounts reports whether a requester with this node's roster would accept a certificate. It excludes
-// certificates accepted under a smaller quorum, or under a roster with additional members (rule 7.1).
-func (s *syncServer) stillCounts(entry store.Entry) bool {
-	then := past.FromJournal(*entry.Term)
-	term := s.policy.In(entry.Round)
-	return then.Satisfies(term) && len(then.Without(term)) == 0
-}
-
-// encodeFound builds a wire.Found from reports that are already encoded.
-func encodeFound(reports [][]byte) (found []byte) {
-	const reportsField = 1
-	for _, report := range reports {
-		found = protowire.AppendTag(found, reportsField, protowire.BytesType)
-		found = protowire.AppendBytes(found, report)
-	}
-	return found
 }

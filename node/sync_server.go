@@ -1,0 +1,94 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/node/internal/past"
+)
+
+// syncServer serves peers' sync requests from the journal.
+type syncServer struct {
+	policy  consensus.Policy
+	journal *store.Journal
+}
+
+const (
+	// shortestCertificate is the approximate size, in bytes, of a certificate with one pair.
+	shortestCertificate = 512
+	// maxRoots limits the certificates in one response.
+	maxRoots = consensus.MaxFound / shortestCertificate
+	// maxServed is the longest range, in seconds, that a request can make the node list.
+	maxServed = 24 * 60 * 60
+)
+
+func syncProtocol(network string) string { return global.Topic(network, "sync") }
+
+// syncService returns the gossip service that routes sync requests to a syncServer.
+func syncService(policy consensus.Policy, journal *store.Journal) gossip.ServeConfig {
+	server := &syncServer{policy: policy, journal: journal}
+	return gossip.ServeConfig{
+		Protocol:    syncProtocol(policy.Network),
+		MaxRequest:  consensus.WireSize(consensus.MaxWant),
+		MaxResponse: consensus.WireSize(consensus.MaxFound),
+		Handler:     server.serveWant,
+	}
+}
+
+// serveWant returns a Found with the certificates that the requester is missing, oldest first (rule 7.1).
+// The requester can't say which rounds between its own it has, so it gets only the newest of those, at the end.
+func (s *syncServer) serveWant(ctx context.Context, _ peer.ID, request []byte) ([]byte, error) {
+	want, err := consensus.ReadWant(request)
+	if err != nil {
+		return nil, blameSender(err)
+	}
+	from := max(want.From, want.Until-min(want.Until, maxServed))
+	entries, err := s.journal.Index(ctx, from, lastSecond(want.Until, want.Interval))
+	if err != nil {
+		return nil, err
+	}
+	var roots, between []signing.Digest
+	for _, entry := range entries {
+		switch {
+		case !want.LacksAny(entry.Round, entry.Pairs) || !s.stillCounts(entry):
+		case entry.Round%consensus.Round(want.Interval/time.Second) == 0:
+			roots = append(roots, entry.Root)
+		default:
+			between = append(between[:0], entry.Root)
+		}
+		if len(roots) == maxRoots {
+			break
+		}
+	}
+	reports, err := s.journal.Reports(ctx, append(roots, between...), consensus.MaxFound)
+	if err != nil {
+		return nil, err
+	}
+	return encodeFound(reports), nil
+}
+
+// stillCounts reports whether a requester with this node's roster would accept a certificate. It excludes
+// certificates accepted under a smaller quorum, or under a roster with additional members (rule 7.1).
+func (s *syncServer) stillCounts(entry store.Entry) bool {
+	then := past.FromJournal(*entry.Term)
+	term := s.policy.In(entry.Round)
+	return then.Satisfies(term) && len(then.Without(term)) == 0
+}
+
+// encodeFound builds a wire.Found from reports that are already encoded.
+func encodeFound(reports [][]byte) (found []byte) {
+	const reportsField = 1
+	for _, report := range reports {
+		found = protowire.AppendTag(found, reportsField, protowire.BytesType)
+		found = protowire.AppendBytes(found, report)
+	}
+	return found
+}
