@@ -3,6 +3,8 @@
 # It exits with 1 if a result misses its target.
 # usage: scripts/bench.sh cost [FLAG...]
 #          CPU, traffic and latency per signed price, and throughput under overload. -h lists the flags.
+#        scripts/bench.sh age [PATTERN]
+#          Cost of signing, a restart, a backlog, the status page and a mirror, with ten times the history.
 #        scripts/bench.sh load [-pairs N] [-interval DURATION] [-duration DURATION]
 #          Sustained load on five nodes and Postgres. The default is 1,000 prices per second for 10 minutes.
 #        scripts/bench.sh idle [-duration DURATION]
@@ -99,6 +101,12 @@ measure_start() {
 
 case ${1:-} in
   cost) exec go run ./test/cost "${@:2}" ;;
+  age)
+    need_postgres
+    echo '| Operation | History when new | New | With ten times the history | Ratio |'
+    echo '|---|---|---|---|---|'
+    measure "${2:-.}" ./test/age
+    ;;
   load)
     need_postgres
     measure '^TestSustainedLoadStoresEveryPriceOnce$' ./test/load -args -- "${@:2}"
@@ -132,5 +140,5 @@ case ${1:-} in
     go test -p 1 -run '^$' -bench '^BenchmarkInput' -benchmem -count 3 ./cmd/... ./consensus/roster ./global/... | compare_sizes
     ;;
   start) measure_start "${@:2}" ;;
-  *) die "usage: scripts/bench.sh cost|load|idle|table|read|mirror|speedup|crises|relay|input|start [ARGUMENT...]" ;;
+  *) die "usage: scripts/bench.sh cost|age|load|idle|table|read|mirror|speedup|crises|relay|input|start [ARGUMENT...]" ;;
 esac

@@ -13,12 +13,18 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/oldjournal"
 )
 
-// These must match the constants in ./node.
+// These must match ./node.
 const (
-	members = 4
-	quorum  = 3
+	members     = 4
+	quorum      = 3
+	networkName = "cost"
+	pairFormat  = "P%04d-USD"
 )
 
 // startTimeout is how long a fleet waits for the networks after the first to produce a certificate.
@@ -30,6 +36,7 @@ type load struct {
 	networks int
 	pairs    int
 	interval time.Duration
+	history  time.Duration // how far back the members' journals reach at the start
 }
 
 // fleet is the set of processes in one run.
@@ -89,6 +96,9 @@ func (f *fleet) startNetworks(ctx context.Context) error {
 }
 
 func (f *fleet) startNetwork(ctx context.Context, network int) error {
+	if err := f.fillJournals(ctx, network); err != nil {
+		return err
+	}
 	if err := f.startNode(ctx, network, 0, ""); err != nil {
 		return err
 	}
@@ -106,6 +116,26 @@ func (f *fleet) startNetwork(ctx context.Context, network int) error {
 		}
 	}
 	f.members = append(f.members, f.pids[len(f.pids)-members:]...)
+	return nil
+}
+
+// fillJournals gives each member of a network the same old journal, if the load has a history.
+func (f *fleet) fillJournals(ctx context.Context, network int) error {
+	if f.history == 0 {
+		return nil
+	}
+	policy := consensus.Policy{Network: networkName, Interval: f.interval, Quorum: quorum}
+	for i := range f.pairs {
+		policy.Pairs = append(policy.Pairs, price.Pair(fmt.Sprintf(pairFormat, i)))
+	}
+	first := f.path(network, 1)
+	err := oldjournal.Create(ctx, filepath.Join(first, networkName+".db"), policy, time.Now(), f.history)
+	for number := 2; number <= members && err == nil; number++ {
+		err = os.CopyFS(f.path(network, number), os.DirFS(first))
+	}
+	if err != nil {
+		return fmt.Errorf("create full journals: %w", err)
+	}
 	return nil
 }
 

@@ -21,6 +21,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/gossip-price/gossip-price/global/config"
 )
 
 // maxPairs limits -pairs, so that the prices of ./node fit into one observation.
@@ -34,6 +36,8 @@ type bench struct {
 	runs     int
 	warmUp   time.Duration
 	duration time.Duration
+	window   time.Duration // the duration for price
+	history  time.Duration
 	capacity int // networks that one core sustains; 0 means search for it
 	loops    int
 
@@ -102,6 +106,9 @@ func parseFlags(arguments []string, progress io.Writer) (*bench, error) {
 		"number of runs for price and idle; overload and starved run once, for\nthe same total time")
 	flags.DurationVar(&b.warmUp, "warmup", 8*time.Second, "warm-up time before each measurement")
 	flags.DurationVar(&b.duration, "duration", 15*time.Second, "length of each run, in whole seconds")
+	flags.DurationVar(&b.window, "window", time.Minute,
+		"for price: replaces -duration, and should be whole minutes, because\nnodes catch up once a minute")
+	flags.DurationVar(&b.history, "history", config.Default().Archive, "for price: how far back a full journal reaches")
 	flags.IntVar(&b.capacity, "carried", 0,
 		"for overload: the number of `networks` that one core can sustain\n(default: search for it)")
 	flags.IntVar(&b.loops, "loops", 2, "for starved: the number of busy loops on the core")
@@ -134,8 +141,8 @@ func (b *bench) checkLimits() error {
 	switch {
 	case b.runs < 1:
 		return errors.New("-runs must be at least 1")
-	case b.duration < time.Second || b.duration%time.Second != 0:
-		return errors.New("-duration must be a whole number of seconds, at least 1s")
+	case min(b.duration, b.window, b.history) < time.Second || b.duration%time.Second+b.window%time.Second != 0:
+		return errors.New("-duration, -window and -history must be whole seconds, at least 1s")
 	case b.warmUp < 0 || b.capacity < 0 || b.loops < 0:
 		return errors.New("-warmup, -carried and -loops must not be negative")
 	case b.capacity > maxNetworks || b.loops > maxLoops:

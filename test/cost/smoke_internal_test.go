@@ -13,7 +13,8 @@ import (
 // because processes with the lowest priority hardly run on a busy machine.
 func TestEachMeasurementProducesFigures(t *testing.T) {
 	t.Parallel()
-	b, err := parseFlags(strings.Fields("-pairs 1 -runs 1 -warmup 0s -duration 1s -carried 1"), t.Output())
+	const flags = "-pairs 1 -runs 1 -warmup 0s -duration 1s -window 1s -history 1h -carried 1"
+	b, err := parseFlags(strings.Fields(flags), t.Output())
 	if err != nil {
 		t.Fatal(err)
 	}
