@@ -44,8 +44,9 @@ the tables with 'gossip-price migrate' first.
 Invalid rows are reported and skipped. Without --follow, the exit code is 1 if a
 row was skipped or a source failed.
 
-With --follow, the mirror keeps copying new and late rows, and serves the price
-API, health checks and metrics.`
+With --follow, the mirror fills the gaps in its database, keeps copying new
+rows, and slowly rescans the history for late ones. It serves the price API,
+health checks and metrics.`
 
 // maxSources limits the number of concurrent scans, and therefore the memory use.
 const maxSources = 32
@@ -154,7 +155,7 @@ func (f *flags) parse(env *cli.Env, cfg *config.Config) (m *mirror, url string, 
 	case f.addr != "" && !f.follow:
 		return nil, "", errors.New("--addr requires --follow")
 	}
-	m = &mirror{policy: consensus.Policy{Network: f.network, ClockSkew: cfg.ClockSkew}, since: f.since}
+	m = &mirror{policy: consensus.Policy{Network: f.network, ClockSkew: cfg.ClockSkew}, start: f.since}
 	if m.policy.Dated, err = f.openRoster(); err != nil {
 		return nil, "", fmt.Errorf("--signers: %w", err)
 	}

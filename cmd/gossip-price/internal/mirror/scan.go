@@ -29,7 +29,7 @@ type mirror struct {
 	expected []price.Pair     // the network's pairs, if --signers is a directory
 	policy   consensus.Policy // only the network, the roster and the clock skew are set
 	sources  []*source
-	since    string // --since, which may be relative to the current time
+	start    string // --since, which may be relative to the current time
 	prices   store.Prices
 	observer observer
 	writing  sync.Mutex // keeps two scans from inserting different rows for one pair and round
@@ -65,6 +65,8 @@ type tally struct {
 	rows   [results]int
 	last   time.Time // the round of the valid row that was processed last
 	newest time.Time // the newest valid round
+	oldest time.Time // the oldest valid round
+	next   string    // the cursor of the next page, if the scan read only one
 }
 
 func (t *tally) total() int {
@@ -80,6 +82,13 @@ func (t *tally) String() string {
 	return text
 }
 
+// span is the part of a node's listing that a scan reads. For a file, only since applies.
+type span struct {
+	since, until time.Time // a bound before 1970 is open
+	cursor       string    // empty for the first page
+	onePage      bool
+}
+
 // scan is one pass over a source. One goroutine reads and verifies rows while another stores them.
 type scan struct {
 	*mirror
@@ -87,9 +96,9 @@ type scan struct {
 	verifier *consensus.Verifier
 
 	// Only the reading goroutine changes these.
-	since, until time.Time // a zero bound is open
-	oldest       time.Time // the oldest valid round so far
-	valid        chan consensus.Row
+	span
+	oldest time.Time // the oldest valid round so far
+	valid  chan consensus.Row
 
 	mu    sync.Mutex // guards tally
 	tally tally
@@ -98,22 +107,22 @@ type scan struct {
 // copyAll copies a source's whole history. Nodes list the newest rows first, so an interrupted copy is missing
 // the rows before its oldest one. Those are copied first, which lets even short runs make progress.
 func (m *mirror) copyAll(ctx context.Context, src *source) (tally, error) {
-	if src.client == nil {
-		return m.scan(ctx, src, time.Time{}, time.Time{})
+	if oldest := m.firstRound(ctx, time.Time{}); src.client != nil && !oldest.IsZero() {
+		return m.scan(ctx, src, span{until: oldest}, span{since: oldest})
 	}
-	return m.scan(ctx, src, time.Time{}, m.oldestRound(ctx))
+	return m.scan(ctx, src, span{})
 }
 
-// scan copies the rounds since the given time, or since --since if that is later. If resumeAt is in that range,
-// it starts with the rounds before it.
-func (m *mirror) scan(ctx context.Context, src *source, since, resumeAt time.Time) (tally, error) {
-	if limit, err := input.Start(m.since, time.Now()); err == nil && limit.After(since) {
-		since = limit
+// limit returns since, or --since if that is later.
+func (m *mirror) limit(since time.Time) time.Time {
+	if limit, err := input.Start(m.start, time.Now()); err == nil && limit.After(since) {
+		return limit
 	}
-	ranges := [][2]time.Time{{since, {}}}
-	if resumeAt.After(since) {
-		ranges = [][2]time.Time{{since, resumeAt}, {resumeAt, {}}}
-	}
+	return since
+}
+
+// scan copies the spans in order, without the rounds before --since.
+func (m *mirror) scan(ctx context.Context, src *source, spans ...span) (tally, error) {
 	s := &scan{mirror: m, src: src, verifier: m.policy.Verifier(), valid: make(chan consensus.Row, store.MaxInsert)}
 	var readErr error // kept apart, so that the rows read before a failure are still stored
 	group, ctx := errgroup.WithContext(ctx)
@@ -122,9 +131,11 @@ func (m *mirror) scan(ctx context.Context, src *source, since, resumeAt time.Tim
 	if src.client == nil {
 		read = src.readFile
 	}
-	for _, r := range ranges { // a failure in the old rounds must not keep out the new ones
-		s.since, s.until, s.oldest = r[0], r[1], time.Time{}
-		readErr = cmp.Or(readErr, read(ctx, s))
+	for _, s.span = range spans { // a failure in the old rounds must not keep out the new ones
+		s.since, s.oldest = m.limit(s.since), time.Time{}
+		if s.until.Unix() <= 0 || s.until.After(s.since) {
+			readErr = cmp.Or(readErr, read(ctx, s))
+		}
 	}
 	close(s.valid)
 	if err := group.Wait(); err != nil {
@@ -231,6 +242,9 @@ func (s *scan) count(r result, row *consensus.Row) {
 		s.tally.last = row.RoundTime.Time
 		if s.tally.last.After(s.tally.newest) {
 			s.tally.newest = s.tally.last
+		}
+		if s.tally.oldest.IsZero() || s.tally.last.Before(s.tally.oldest) {
+			s.tally.oldest = s.tally.last
 		}
 	}
 }

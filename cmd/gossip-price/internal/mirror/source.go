@@ -40,6 +40,7 @@ type source struct {
 	stdin  io.Reader   // set if the file is "-"
 	// replay is 1 if the node last said that its prices are recorded, -1 if live, and 0 until it sends a valid row.
 	replay atomic.Int32
+	filled atomic.Bool // whether the gaps have been copied from it
 
 	mu         sync.Mutex // guards the fields below
 	reported   map[string]bool
@@ -133,7 +134,16 @@ func (s *source) readPages(ctx context.Context, to *scan) error {
 			query.Set(name, global.RFC3339(bound))
 		}
 	}
+	if to.cursor != "" {
+		query.Set("cursor", to.cursor)
+	}
 	next, err := s.getPage(ctx, query)
+	if err == nil && to.onePage {
+		to.mu.Lock()
+		to.tally.next = next.Next
+		to.mu.Unlock()
+		next.Next = ""
+	}
 	for idle := 1; err == nil; idle++ {
 		p, oldest := next, to.oldest
 		var prefetch sync.WaitGroup

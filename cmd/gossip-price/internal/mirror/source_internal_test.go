@@ -99,7 +99,7 @@ func TestFutureRoundBecomesTheLatestOnlyOnceItHasStarted(t *testing.T) {
 	}{{0, current}, {time.Hour, future}} {
 		m, want := s.mirror, step.want.RoundTime.Time
 		m.policy.ClockSkew = step.skew
-		copied, err := m.scan(t.Context(), m.sources[0], time.Time{}, time.Time{})
+		copied, err := m.scan(t.Context(), m.sources[0], span{})
 		if err != nil || copied.total() != 2 || !copied.newest.Equal(want) {
 			t.Errorf("skew %s: got %s up to %s (error: %v), want 2 rows up to %s", step.skew, &copied, copied.newest, err, want)
 		}

@@ -137,15 +137,42 @@ func withPlausibleColumns(row consensus.Row) consensus.Row {
 	return row
 }
 
-// oldestRound returns the time of the oldest row in the database, or the zero time if it finds none. It only
-// affects the order of a scan, so it ignores errors.
-func (m *mirror) oldestRound(ctx context.Context) (oldest time.Time) {
+// minGap is the shortest step of gaps. It is longer than most rounds, so the time between two rounds isn't a gap.
+const minGap = time.Hour
+
+// gaps returns the spans in which the database has no rows, newest first: after its newest round, between rounds,
+// and before its oldest. Each includes the rounds at its ends, which may be incomplete. Each query steps back by a
+// tenth of the age, so a year takes about 80, and a gap shorter than two steps may be left to the rescans.
+func (m *mirror) gaps(ctx context.Context) (gaps []span) {
+	now := time.Now()
+	for at, step := now, minGap; ; {
+		var last time.Time // zero after an error too, so that everything older is copied
+		page, _ := m.prices.List(ctx, store.Query{Network: m.policy.Network, Until: at, Limit: 1})
+		if len(page.Rows) > 0 {
+			last = page.Rows[0].RoundTime.Time
+		}
+		if len(gaps) == 0 {
+			gaps = []span{{since: last}}
+		} else if at.Sub(last) > step {
+			gaps = append(gaps, span{since: last, until: m.firstRound(ctx, at).Add(time.Second)})
+		}
+		if last.IsZero() {
+			return gaps
+		}
+		step = max(minGap, now.Sub(last)/10)
+		at = last.Add(-step)
+	}
+}
+
+// firstRound returns the first stored round at or after since. If it finds none or fails, it returns the zero time,
+// which leaves a span open.
+func (m *mirror) firstRound(ctx context.Context, since time.Time) (oldest time.Time) {
 	series := store.NewSeries(m.prices, m.policy.Network, store.Pace{}, time.Now)
 	pairs, _ := series.Pairs(ctx)
-	tickers, _ := series.Tickers(ctx, pairs, time.Time{})
+	tickers, _ := series.Tickers(ctx, pairs, since)
 	for _, ticker := range tickers {
-		if oldest.IsZero() || ticker.Open.Time.Before(oldest) {
-			oldest = ticker.Open.Time
+		if at := ticker.Open.Time; !at.IsZero() && (oldest.IsZero() || at.Before(oldest)) {
+			oldest = at
 		}
 	}
 	return oldest

@@ -1,0 +1,236 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+// bubbleStart is the time at which synctest's clock starts.
+var bubbleStart = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
+
+// historyUntil returns the rows of the rounds before end, newest first.
+func historyUntil(
+	t *testing.T, end time.Time, interval time.Duration, rounds, pairs int,
+) (*storetest.Network, []consensus.Row) {
+	t.Helper()
+	network := storetest.NewNetwork(t, "acme", 1, 1)
+	network.Pairs = storetest.Pairs(pairs)
+	var rows []consensus.Row
+	for i := range rounds {
+		round := consensus.Round(end.Add(-time.Duration(i+1) * interval).Unix())
+		rows = append(rows, storetest.Rows(network.Certify(t, round, 3000), "acme")...)
+	}
+	return network, rows
+}
+
+// archive serves /v1/prices, and counts the rows that it sends. Create it outside the synctest bubble.
+type archive struct {
+	url  string
+	mu   sync.Mutex
+	sent int
+}
+
+// newArchive serves rows, which are newest first. A request that reaches the row at index broken fails.
+func newArchive(t *testing.T, rows []consensus.Row, pageSize, broken int) *archive {
+	t.Helper()
+	a := new(archive)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Connection", "close") // an idle connection would stop the bubble's clock
+		since, _ := input.Time(r.FormValue("since"))
+		until, _ := input.Time(r.FormValue("until"))
+		i, _ := strconv.Atoi(r.FormValue("cursor"))
+		var page []consensus.Row
+		next := ""
+		for ; i < len(rows) && !rows[i].RoundTime.Before(since) && next == ""; i++ {
+			switch {
+			case !until.IsZero() && !rows[i].RoundTime.Before(until):
+			case len(page) == pageSize:
+				next = fmt.Sprint(i)
+			case i == broken:
+				http.Error(w, "damaged", http.StatusServiceUnavailable)
+				return
+			default:
+				page = append(page, rows[i])
+			}
+		}
+		a.mu.Lock()
+		a.sent += len(page)
+		a.mu.Unlock()
+		pageOf("", next, page...)(w, r)
+	}))
+	t.Cleanup(server.Close)
+	a.url = server.URL
+	return a
+}
+
+func (a *archive) rowsSent() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.sent
+}
+
+// follower returns a mirror whose database has the given rows.
+func follower(t *testing.T, network *storetest.Network, has []consensus.Row, sources ...*archive) *service {
+	t.Helper()
+	s := serviceOf(t, network)
+	s.cfg.Pairs = network.Pairs
+	if _, err := s.mirror.prices.Insert(t.Context(), has); err != nil {
+		t.Fatal(err)
+	}
+	for _, a := range sources {
+		s.mirror.sources = append(s.mirror.sources, &source{name: a.url, client: api.NewClient(a.url)})
+	}
+	return s
+}
+
+// runFor starts the mirror's scans, apart from the polls, and stops them after d.
+func runFor(t *testing.T, s *service, d time.Duration) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	var scans sync.WaitGroup
+	s.mirror.startScans(ctx, s, scans.Go)
+	time.Sleep(d)
+	synctest.Wait()
+	cancel()
+	scans.Wait()
+}
+
+func expectStored(t *testing.T, s *service, want int) {
+	t.Helper()
+	got := 0
+	for page, err := range store.Pages(t.Context(), s.mirror.prices.List, store.Query{Network: "acme"}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		got += len(page.Rows)
+	}
+	if got != want {
+		t.Errorf("the database has %d rows, want %d", got, want)
+	}
+}
+
+func TestRereadingIsLimitedWhateverTheHistoryAndSources(t *testing.T) {
+	t.Parallel()
+	const rowsPerPage, duration = 100, 25 * time.Second
+	// Each source sends the rounds at the ends of each gap. The last ten days of daily rounds look like gaps.
+	for interval, ends := range map[time.Duration]int{15 * time.Second: 2, 24 * time.Hour: 20} {
+		network, rows := historyUntil(t, bubbleStart, interval, 150, 20)
+		for _, sources := range []int{1, 8} {
+			a := newArchive(t, rows, rowsPerPage, -1)
+			synctest.Test(t, func(t *testing.T) {
+				runFor(t, follower(t, network, rows, slices.Repeat([]*archive{a}, sources)...), duration)
+			})
+			limit := len(windows)*(int(duration/pausePerRow)+rowsPerPage) + sources*ends*len(network.Pairs)
+			if a.rowsSent() > limit {
+				t.Errorf("%s rounds, %d sources: read %d rows, want at most %d", interval, sources, a.rowsSent(), limit)
+			}
+		}
+	}
+}
+
+func TestRestartFillsGapsAtOnce(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart, 20*time.Minute, 400, 2)
+	for name, test := range map[string]struct {
+		has     []consensus.Row
+		since   string
+		missing int // afterwards
+	}{
+		"new mirror":                        {},
+		"first copy stopped within a round": {has: rows[:301]},
+		"short downtime":                    {has: rows[3:]},
+		"long downtime":                     {has: rows[601:]},
+		"interrupted catch-up":              {has: slices.Concat(rows[:401], rows[551:])},
+		"several gaps":                      {has: slices.Concat(rows[50:100], rows[200:300], rows[500:600])},
+		"pruned":                            {has: rows[20:100], since: "1999-12-31T00:00:00Z", missing: 800 - 144},
+		"not yet pruned":                    {has: rows[700:], since: "1999-12-31T00:00:00Z", missing: 700 - 144},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := newArchive(t, rows, 50, -1)
+			synctest.Test(t, func(t *testing.T) {
+				s := follower(t, network, test.has, a)
+				s.mirror.start = test.since
+				runFor(t, s, time.Second)
+				expectStored(t, s, len(rows)-test.missing)
+			})
+			if limit := len(rows) - test.missing - len(test.has) + 16; a.rowsSent() > limit {
+				t.Errorf("read %d rows, want at most %d: the missing ones and their neighbors", a.rowsSent(), limit)
+			}
+		})
+	}
+}
+
+// The first source withholds rows that only the second has. A round is larger than a page.
+func TestRescansFindRowsOfAnyAge(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart.AddDate(-1, 0, 0), time.Minute, 20, 30)
+	partial := slices.Concat(rows[:45], rows[46:299], rows[300:560], rows[561:])
+	withholding, complete := newArchive(t, partial, 25, -1), newArchive(t, rows, 25, -1)
+	synctest.Test(t, func(t *testing.T) {
+		s := follower(t, network, partial, withholding, complete)
+		runFor(t, s, 10*time.Minute)
+		expectStored(t, s, len(rows))
+	})
+}
+
+// With a pause after each page, the new pair would take ten minutes.
+func TestRescansDoNotPauseWhileTheyFindRows(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart.AddDate(0, 0, -3), time.Minute, 300, 2)
+	onePair := slices.DeleteFunc(slices.Clone(rows), func(row consensus.Row) bool { return row.Pair == rows[0].Pair })
+	a := newArchive(t, rows, 10, -1)
+	synctest.Test(t, func(t *testing.T) {
+		s := follower(t, network, onePair, a)
+		runFor(t, s, 2*time.Minute)
+		expectStored(t, s, len(rows))
+	})
+}
+
+// Each run reads a quarter of the history. The chance that all of them miss a row is below one in a billion.
+func TestFrequentRestartsStillCoverTheHistory(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart.AddDate(0, 0, -3), time.Hour, 200, 1)
+	a := newArchive(t, rows, 10, -1)
+	synctest.Test(t, func(t *testing.T) {
+		s := follower(t, network, slices.Concat(rows[:150], rows[151:]), a)
+		for range 250 {
+			runFor(t, s, 55*time.Second)
+			if row, _ := s.mirror.prices.Price(t.Context(), rows[150].ID); row != nil {
+				break
+			}
+		}
+		expectStored(t, s, len(rows))
+	})
+}
+
+func TestFailingCopyIsReportedAndResumed(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart.AddDate(0, 0, -3), time.Minute, 100, 20)
+	a := newArchive(t, rows, 100, len(rows)-1)
+	synctest.Test(t, func(t *testing.T) {
+		s := follower(t, network, nil, a)
+		runFor(t, s, 5*time.Minute)
+		if check := s.Checks()[0]; !strings.Contains(check.Detail, "503") {
+			t.Errorf("the check %s says %q, want the source's error", check.Name, check.Detail)
+		}
+	})
+	if limit := len(rows) + int(5*time.Minute/pausePerRow) + 500; a.rowsSent() > limit {
+		t.Errorf("read %d rows, want at most %d: one copy and the rescan", a.rowsSent(), limit)
+	}
+}
