@@ -57,10 +57,10 @@ func openPostgres(ctx context.Context, databaseURL string) (database, error) {
 }
 
 // readSQL selects the rows that match the writer's own rows, plus the rows with the IDs in $2. $3, $4 and $5
-// contain one line per own row.
+// contain one line per own row, and $6 and $7 are their first and last round.
 //
 // Each pair and round costs one index probe. The window function keeps the planner from turning the subquery
-// into a join, which might scan the whole table.
+// into a join, which might scan the whole table. The two constant conditions let it skip partitions.
 const readSQL = `
 	(
 		SELECT %[1]s
@@ -72,13 +72,13 @@ const readSQL = `
 		LATERAL (
 			SELECT %[2]s, row_number() OVER (ORDER BY id = own_id DESC, created_time, id) AS own_rank
 			FROM prices
-			WHERE network = $1 AND round_time = own_round AND pair = own_pair
+			WHERE network = $1 AND round_time = own_round AND pair = own_pair AND round_time BETWEEN $6 AND $7
 		) AS ranked
 		ORDER BY own_rank, own_place
 		LIMIT %[3]d
 	)
 	UNION ALL
-	(SELECT %[2]s FROM prices WHERE id = ANY($2::text[]) LIMIT %[4]d)`
+	(SELECT %[2]s FROM prices WHERE id = ANY($2::text[]) AND %[4]d > 0 LIMIT %[4]d)`
 
 func (p *postgres) readStatement(own []consensus.Row, also []string, selected *columns.Set) statement {
 	ids := make([]string, len(own))
@@ -88,6 +88,10 @@ func (p *postgres) readStatement(own []consensus.Row, also []string, selected *c
 		ids[i] = own[i].ID.String()
 		rounds[i] = timeText(own[i].RoundTime.Time)
 		pairs[i] = string(own[i].Pair)
+	}
+	first, last := timeText(endOfTime), timeText(endOfTime)
+	if len(own) > 0 {
+		first, last = slices.Min(rounds), slices.Max(rounds)
 	}
 	// Timestamps and JSON are slow to format, so convert them to text before the sort. The server then sends
 	// all rows in one burst instead of waking the node every few rows.
@@ -104,7 +108,7 @@ func (p *postgres) readStatement(own []consensus.Row, also []string, selected *c
 	}
 	return statement{
 		text:      fmt.Sprintf(readSQL, selected, strings.Join(asText, ", "), 2*len(own), len(also)),
-		arguments: []any{networkOf(own), also, joinLines(ids), joinLines(rounds), joinLines(pairs)},
+		arguments: []any{networkOf(own), also, joinLines(ids), joinLines(rounds), joinLines(pairs), first, last},
 	}
 }
 
@@ -236,17 +240,14 @@ func (p *postgres) query(ctx context.Context, st statement, visit visitor) error
 	return err
 }
 
-// send runs a statement with the search_path from the URL.
+// send runs a statement with the search_path from the URL, and without JIT compilation. Estimated costs grow with
+// the number of partitions, until the server spends seconds compiling a statement that runs in milliseconds.
 func (p *postgres) send(ctx context.Context, st statement, visit visitor) error {
-	if p.searchPath == "" {
-		rows, err := p.pool.Query(ctx, st.text, st.arguments...)
-		if err != nil {
-			return err
-		}
-		return visitPostgresRows(rows, visit)
-	}
 	var batch pgx.Batch // one transaction, and one round trip
-	batch.Queue(setSearchPath, p.searchPath)
+	batch.Queue("SELECT set_config('jit', 'off', true)")
+	if p.searchPath != "" {
+		batch.Queue(setSearchPath, p.searchPath)
+	}
 	batch.Queue(st.text, st.arguments...).Query(func(rows pgx.Rows) error {
 		return visitPostgresRows(rows, visit)
 	})

@@ -30,6 +30,9 @@ const (
 	MaxRows = 1000
 	// maxStatements limits the queries that one call makes to get past unreadable rows.
 	maxStatements = 10
+	// recentRange is searched first by a query that has no lower bound. Postgres plans and probes every partition
+	// that the bounds allow, even if the newest one has the result.
+	recentRange = 28 * oneDay
 )
 
 // Query selects the rows to list. Except for Network, a zero field doesn't filter.
@@ -83,6 +86,17 @@ func (p *prices) List(ctx context.Context, q Query) (Page, error) {
 	if q.Limit < 1 || q.Limit > MaxRows {
 		q.Limit = MaxRows
 	}
+	if q.Since.IsZero() && q.Created.IsZero() && q.Below == "" && q.Step == 0 {
+		recent := q
+		recent.Since = cmp.Or(q.Until, time.Now()).Add(-recentRange)
+		if page, err := p.listRange(ctx, recent); err != nil || len(page.Rows) == q.Limit {
+			return page, err
+		}
+	}
+	return p.listRange(ctx, q)
+}
+
+func (p *prices) listRange(ctx context.Context, q Query) (Page, error) {
 	var page Page
 	entries := q.Limit
 	for range maxStatements {
@@ -108,8 +122,8 @@ func (p *prices) extendPage(ctx context.Context, page *Page, q Query, entries in
 	}
 	selected := columns.All()
 	text := fmt.Sprintf(`SELECT %s FROM prices WHERE %s
-		ORDER BY round_time DESC, pair, created_time, id LIMIT %d`,
-		selectList(p, selected), strings.Join(where.texts, " AND "), entries)
+		ORDER BY %s, pair, created_time, id LIMIT %d`,
+		selectList(p, selected), strings.Join(where.texts, " AND "), where.newestFirst, entries)
 	page.Next = ""
 	visited := 0
 	return p.read(ctx, q, statement{text: text, arguments: where.arguments}, func(values [][]byte) error {
@@ -132,14 +146,20 @@ func (p *prices) extendPage(ctx context.Context, page *Page, q Query, entries in
 
 // conditions returns the WHERE clause of a query.
 func (q *Query) conditions() (whereClause, error) {
-	var where whereClause
-	if q.Created.IsZero() {
-		where.add("network = #", q.Network)
-	} else {
+	where := whereClause{newestFirst: "round_time DESC"}
+	switch {
+	case !q.Created.IsZero():
 		// The expression stops the planner from using an index on network. The created_time index is far better
 		// here.
 		where.add("network || '' = #", q.Network)
 		where.add("created_time >= #", timeText(q.Created))
+	case q.Pair != "" && q.Step == 0:
+		// Only prices_pair has this order. Left to choose, Postgres may search prices_round_time, through all rows
+		// since the pair's last price. With = instead of a list, it would drop network from the order.
+		where.add("network IN (#, $1)", q.Network)
+		where.newestFirst = "network DESC, round_time DESC"
+	default:
+		where.add("network = #", q.Network)
 	}
 	if q.Pair != "" {
 		where.add("pair = #", string(q.Pair))
@@ -190,8 +210,9 @@ func stepTimes(since, until time.Time, step time.Duration) string {
 
 // whereClause collects conditions to be joined with AND.
 type whereClause struct {
-	texts     []string
-	arguments []any
+	texts       []string
+	arguments   []any
+	newestFirst string // the ORDER BY list that suits the conditions
 }
 
 // add appends a condition, binding each # to the next value.

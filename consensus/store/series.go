@@ -140,8 +140,8 @@ func (s *Series) visitRowsWithoutProofs(
 		return false, err
 	}
 	selected := columns.Named("round_time", "price", "lowest", "highest")
-	text := fmt.Sprintf("SELECT %s FROM prices WHERE %s ORDER BY round_time DESC, created_time, id LIMIT %d",
-		selectList(s.db, selected), strings.Join(where.texts, " AND "), q.Limit)
+	text := fmt.Sprintf("SELECT %s FROM prices WHERE %s ORDER BY %s, created_time, id LIMIT %d",
+		selectList(s.db, selected), strings.Join(where.texts, " AND "), where.newestFirst, q.Limit)
 	entries := 0
 	err = s.db.read(ctx, q, statement{text: text, arguments: where.arguments}, func(values [][]byte) error {
 		entries++
@@ -226,13 +226,13 @@ func (s *Series) Tickers(ctx context.Context, pairs []price.Pair, since time.Tim
 	)
 	until := s.horizon()
 	lookups := []lookup{
-		newest: lastBefore(until),
+		newest: {since: until.Add(-recentRange), until: until, order: "DESC"},
 		first:  {since: since, until: until, order: "ASC"},
 	}
 	if s.pace.Holds() {
 		lookups = append(lookups, lookup{since: since.Add(-s.pace.Longest()), until: since, order: "DESC"})
 	}
-	found, err := s.lookUp(ctx, pairs, lookups)
+	found, err := s.lookUpOrEarlier(ctx, pairs, lookups)
 	if err != nil {
 		return nil, fmt.Errorf("read price changes: %w", err)
 	}
@@ -252,15 +252,27 @@ func (s *Series) Tickers(ctx context.Context, pairs []price.Pair, since time.Tim
 }
 
 // Samples returns, for each pair, the last price before each of the given times. The caller must limit the
-// length of both lists.
+// length of both lists. Times in ascending order are the fastest to read.
 func (s *Series) Samples(ctx context.Context, pairs []price.Pair, times []time.Time) ([][]Point, error) {
 	lookups := make([]lookup, len(times))
 	for i, t := range times {
-		lookups[i] = lastBefore(t)
+		lookups[i] = lookup{until: t, order: "DESC"}
+		if i == 0 {
+			lookups[i].since = t.Add(-recentRange)
+		} else if !t.Before(times[i-1]) {
+			lookups[i].since = times[i-1] // the previous sample covers everything earlier
+		}
 	}
-	found, err := s.lookUp(ctx, pairs, lookups)
+	found, err := s.lookUpOrEarlier(ctx, pairs, lookups)
 	if err != nil {
 		return nil, fmt.Errorf("read price samples: %w", err)
+	}
+	for _, points := range found {
+		for i := 1; i < len(points); i++ {
+			if points[i].Price.IsZero() && !lookups[i].since.IsZero() {
+				points[i] = points[i-1]
+			}
+		}
 	}
 	return found, nil
 }
@@ -271,15 +283,34 @@ type lookup struct {
 	order        string    // ASC finds the first price, DESC the last
 }
 
-func lastBefore(t time.Time) lookup { return lookup{until: t, order: "DESC"} }
-
-// subquery returns SQL that selects "TIME PRICE" for the pair in wanted.column1, at the offset skipped.
+// subquery returns SQL that selects "TIME PRICE" for the pair in wanted.column1, at the offset skipped. It
+// selects the index in the same way as Query.conditions.
 func (l lookup) subquery(db database, skipped int) string {
 	since, until := boundRange(l.since, l.until)
 	return fmt.Sprintf(`(SELECT %s || ' ' || price FROM prices
-		WHERE network = $1 AND pair = wanted.column1 AND round_time >= '%s' AND round_time < '%s'
-		ORDER BY round_time %s, created_time, id LIMIT 1 OFFSET %d)`,
+		WHERE network IN ($1, $1) AND pair = wanted.column1 AND round_time >= '%s' AND round_time < '%s'
+		ORDER BY network %[4]s, round_time %[4]s, created_time, id LIMIT 1 OFFSET %d)`,
 		db.timeAsText("round_time"), timeText(since), timeText(until), l.order, skipped)
+}
+
+// lookUpOrEarlier is like lookUp. Where the first lookup finds nothing, it uses the pair's last earlier price.
+func (s *Series) lookUpOrEarlier(ctx context.Context, pairs []price.Pair, lookups []lookup) ([][]Point, error) {
+	found, err := s.lookUp(ctx, pairs, lookups)
+	if err != nil || len(lookups) == 0 {
+		return found, err
+	}
+	var missing []price.Pair
+	var targets []*Point
+	for i, points := range found {
+		if points[0].Price.IsZero() {
+			missing, targets = append(missing, pairs[i]), append(targets, &points[0])
+		}
+	}
+	older, err := s.lookUp(ctx, missing, []lookup{{until: later(lookups[0].since, time.Unix(0, 0)), order: "DESC"}})
+	for i := range older {
+		*targets[i] = older[i][0]
+	}
+	return found, err
 }
 
 // lookUp runs every lookup for every pair. The result is indexed by pair, then by lookup. It uses one

@@ -31,22 +31,29 @@ const (
 type storedPairs struct {
 	since   time.Time
 	tickers []store.Ticker
-	samples [][]store.Point // for the first maxSparklines pairs
+	samples map[price.Pair][]store.Point // for the pairs that get a sparkline
 }
 
 // readPairs loads the data for the pair list and returns it with its cache TTL.
 func readPairs(ctx context.Context, n api.SeriesNode, _ view) (*storedPairs, time.Duration, error) {
 	policy := n.Policy()
-	pairs := n.Pairs()
 	now := n.Series().Now()
 	since := now.Add(-api.ChangeRange)
-	tickers, err := n.Series().Tickers(ctx, pairs, since)
+	tickers, err := n.Series().Tickers(ctx, n.Pairs(), since)
 	if err != nil {
 		return nil, 0, err
 	}
-	times := sampleTimes(cmp.Or(firstOpen(tickers), now), now)
-	samples, err := n.Series().Samples(ctx, pairs[:min(len(pairs), maxSparklines)], times)
-	stored := &storedPairs{since: since, tickers: tickers, samples: samples}
+	var active []price.Pair // the others have no sparkline, and their samples would take a search of all history
+	for _, ticker := range tickers[:min(len(tickers), maxSparklines)] {
+		if !ticker.Open.Price.IsZero() {
+			active = append(active, ticker.Pair)
+		}
+	}
+	samples, err := n.Series().Samples(ctx, active, sampleTimes(cmp.Or(firstOpen(tickers), now), now))
+	stored := &storedPairs{since: since, tickers: tickers, samples: map[price.Pair][]store.Point{}}
+	for i, points := range samples {
+		stored.samples[active[i]] = points
+	}
 	return stored, untilWindowShifts(&policy, since), err
 }
 
@@ -130,13 +137,10 @@ func newPairList(
 
 // tickerAt returns the ticker and sparkline samples for pair i. s may be nil.
 func (s *storedPairs) tickerAt(i int, pair price.Pair) (store.Ticker, []store.Point) {
-	switch {
-	case s == nil:
+	if s == nil {
 		return store.Ticker{Pair: pair}, nil
-	case i >= len(s.samples):
-		return s.tickers[i], nil
 	}
-	return s.tickers[i], s.samples[i]
+	return s.tickers[i], s.samples[pair]
 }
 
 // pointsFrom returns a sparkline's points, at most one per round. It returns nil if there is no opening price
