@@ -97,7 +97,7 @@ func (d *deletion) step(ctx context.Context, remove func(*sql.Tx) (int, error)) 
 func (d *deletion) deleteBatch(ctx context.Context, tx *sql.Tx, network, from string) (next string, rows int, err error) {
 	const batch = `DELETE FROM prices WHERE network = $1 AND round_time >= $2 AND round_time < $3
 		AND round_time <= coalesce((SELECT round_time FROM prices WHERE network = $1 AND round_time >= $2
-			ORDER BY round_time LIMIT 1 OFFSET $4), $3)
+			AND round_time < $3 ORDER BY round_time LIMIT 1 OFFSET $4), $3)
 		RETURNING *`
 	if rows, err = d.exportRows(ctx, tx, batch, network, from, d.plan.cutoff, batchRows); err != nil {
 		return "", 0, err
