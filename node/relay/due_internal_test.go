@@ -82,3 +82,18 @@ func TestMissedMoveIsSupersededAndNeverPushed(t *testing.T) {
 		})
 	}
 }
+
+// After a reconnect, the latest price can arrive before a dip that the node stores late.
+func TestDipThatArrivesAfterTheRecoveryIsClosed(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startReady()
+		dip := w.row("2400")
+		w.wait(5 * time.Second)
+		w.deliver("2995", r)
+		w.expect("before the dip arrives", "3000.00", 1)
+		w.check(r.receive(w.t.Context(), "node", dip))
+		w.wait(settle)
+		w.expect("after the dip arrives", "2995.00", 2)
+	})
+}

@@ -137,7 +137,7 @@ func (r *Relay) cacheRows(node string, rows []consensus.Row) error {
 	for _, row := range rows {
 		r.noteUnpushed(row)
 		added, err := r.cache.Add(node, row, time.Now())
-		if added {
+		if added || err == nil && r.cache.Recall(row, time.Now()) { // anyone can still push a superseded row
 			global.Notify(r.wake)
 		}
 		if first == nil {
