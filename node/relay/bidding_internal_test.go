@@ -229,6 +229,27 @@ func TestPricesArriveOnAChainThatMakesBlocksOnDemand(t *testing.T) {
 	}
 }
 
+func TestPushBeforeARestartBecomesReadableOnAQuietChain(t *testing.T) {
+	t.Parallel()
+	withFeeMarket(t, gwei, time.Second, func(m *feeMarket) {
+		m.quiet.Store(true)
+		r := m.start()
+		r.give(m.row("3000"))
+		r.expectWithin(time.Minute, "3000")
+		row := m.row("3100")
+		r.give(row)
+		for i := 0; i < 60 && m.paid() < 5; i++ {
+			m.wait(time.Second)
+		}
+		r.stop()
+		m.expect("between the push and its empty transaction", "3000.00", 5)
+		r = m.start()
+		r.give(row)
+		m.wait(2 * time.Minute)
+		m.expect("after the restart", "3100.00", 6)
+	})
+}
+
 // Without a fee history, only its age shows that a bid from a spike no longer needs outbidding.
 func TestLostBidDoesNotRaiseLaterOnes(t *testing.T) {
 	t.Parallel()

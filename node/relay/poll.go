@@ -32,11 +32,10 @@ func (v *view) block() uint64 { return v.Head.Number.Uint64() }
 
 func (v *view) time() time.Time { return time.Unix(int64(v.Head.Time), 0) }
 
-// hidesPrice reports whether the latest block has stored a price from this relay, or a pair's first price.
-// Consumers can't see it until the next block.
+// hidesPrice reports whether the latest block has stored a price from this relay, a pair's first price, or any
+// price before the relay started. Consumers can't see it until the next block.
 func (r *Relay) hidesPrice(v *view) bool {
-	sameRound := func(a, b contracts.Stored) bool { return a.Round.Equal(b.Round) }
-	return !r.contract.FirstRelease && r.sender.JustPushed() || !slices.EqualFunc(v.stored, v.readable, sameRound)
+	return !r.contract.FirstRelease && r.sender.JustPushed() || r.hiddenIn == v.Head.Hash()
 }
 
 // poll reads the chain once and sends a transaction if a price is due and it is this relay's turn. It reports
@@ -134,8 +133,8 @@ func (r *Relay) readBlock(ctx context.Context, v *view) error {
 }
 
 // withoutHidden returns the stored prices, clearing any pair whose first price was stored in the latest
-// block, because consumers still get NoPrice for it. It reads the previous block only when a pair has just
-// received its first price.
+// block, because consumers still get NoPrice for it. It reads the previous block only at startup, and when
+// a pair has just received its first price. If that block has other prices, it sets r.hiddenIn.
 func (r *Relay) withoutHidden(ctx context.Context, v *view) []contracts.Stored {
 	seen := r.snapshot().seen
 	gotFirst := false
@@ -149,6 +148,9 @@ func (r *Relay) withoutHidden(ctx context.Context, v *view) []contracts.Stored {
 	before, err := r.contract.Newest(ctx, new(big.Int).Sub(v.Head.Number, big.NewInt(1)), r.Pairs)
 	if err != nil { // the RPC may not serve older state, and the price is visible in the next block anyway
 		return v.stored
+	}
+	if !slices.EqualFunc(before, v.stored, func(a, b contracts.Stored) bool { return a.Round.Equal(b.Round) }) {
+		r.hiddenIn = v.Head.Hash()
 	}
 	readable := slices.Clone(v.stored)
 	for i := range readable {

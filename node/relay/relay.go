@@ -82,11 +82,12 @@ type Relay struct {
 	status status
 
 	// The following fields belong to the poll loop.
-	sender *sender.Sender
-	timing chainTiming
-	turns  map[price.Pair]turn        // for the pairs that are due
-	absent map[signing.Address]uint64 // the nonces of the relays that have let a turn pass
-	nonce  uint64                     // as of the last poll
+	sender   *sender.Sender
+	timing   chainTiming
+	turns    map[price.Pair]turn        // for the pairs that are due
+	absent   map[signing.Address]uint64 // the nonces of the relays that have let a turn pass
+	nonce    uint64                     // as of the last poll
+	hiddenIn common.Hash                // the last block in which withoutHidden found a new price
 
 	reported reported // belongs to the reporter
 }
