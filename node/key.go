@@ -64,10 +64,9 @@ func (i *identity) beginWork(gauge *load.Gauge) (end func()) {
 	}
 }
 
-// OpenRemoteKey connects to the key at a location such as awskms://ALIAS, and tests that it signs fast enough
-// for a node.
+// OpenRemoteKey connects to the key at a location such as awskms://ALIAS, and tests it with one signature.
 func OpenRemoteKey(ctx context.Context, location string) (signing.Key, error) {
-	return remotekey.Examine(ctx, location, config.Default().FetchPriceInterval)
+	return remotekey.Open(ctx, location, remotekey.Patient)
 }
 
 // keyIsLost reports whether GP_DATADIR contains files from an earlier run, but no key.

@@ -58,11 +58,16 @@ func TestRunningNodeIsRecognizedWhileItsSignerIsDown(t *testing.T) {
 }
 
 //nolint:paralleltest // sets environment variables
-func TestKeyThatIsTooSlowForANodeIsRejected(t *testing.T) {
+func TestSlowKeyOpensButFailsDoctor(t *testing.T) {
 	remote := kmstest.AWS(t)
 	remote.Setenv(t)
 	remote.SetDelay(2100 * time.Millisecond)
-	if _, err := node.OpenRemoteKey(t.Context(), remote.Location); err == nil || !strings.Contains(err.Error(), "waits only 2s") {
-		t.Errorf("got %v, want an error that names the node's timeout", err)
+	if _, err := node.OpenRemoteKey(t.Context(), remote.Location); err != nil {
+		t.Errorf("OpenRemoteKey: got %v, want the key, because its caller may not be a node", err)
+	}
+	cfg := validConfig(t)
+	cfg.PrivateKey, cfg.RemoteKey, cfg.BootstrapAddr = signing.Key{}, remote.Location, nil
+	if c := run(t, cfg)["key"]; c.State != failing || !strings.Contains(c.Detail, "a node waits only") {
+		t.Errorf("got %+v, want a failure that names the node's timeout", c)
 	}
 }

@@ -68,6 +68,7 @@ func Open(ctx context.Context, location string, timeout time.Duration) (key sign
 }
 
 // NodeTimeout returns how long a node waits for a signature. It leaves time to retry in a short round.
+// The keygen and org join commands have a copy of the upper limit.
 func NodeTimeout(round time.Duration) time.Duration {
 	return min(2*time.Second, round/3).Round(time.Millisecond)
 }

@@ -31,8 +31,8 @@ With --password-file, the key file is an encrypted Ethereum V3 keystore. To
 encrypt an existing plaintext key, use --from, --out and --password-file.
 
 For a key in a KMS or HSM, pass its location to --from: awskms://ALIAS,
-gcpkms://projects/.../cryptoKeyVersions/N or command://PATH. keygen tests the
-key with one signature.`,
+gcpkms://projects/.../cryptoKeyVersions/N or command://PATH. keygen tests that
+the key signs fast enough for a node.`,
 		Example: `  gossip-price keygen --out node.key
   gossip-price keygen --out node.key --name alpha --host alpha.example
   gossip-price keygen --from node.key --json
@@ -118,7 +118,7 @@ func printKey(env *cli.Env, key keyInfo) error {
 // applies to that file only.
 func obtainKey(ctx context.Context, out, from, password *string) (signing.Key, error) {
 	if isRemoteKey(*from) {
-		return node.OpenRemoteKey(ctx, *from)
+		return openNodeKey(ctx, *from)
 	}
 	switch err := parsePathFlags(map[string]*string{"--out": out, "--from": from, "--password-file": password}); {
 	case err != nil:

@@ -18,7 +18,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
-	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/devnet"
 )
 
@@ -128,7 +127,7 @@ func openJoinKey(ctx context.Context, dir string, o *consortium.JoinOptions) (ke
 		"PATH=" + os.Getenv("PATH"), "HOME=/nonexistent",
 		"AWS_CONFIG_FILE=" + os.DevNull, "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull, // the SDK has already read HOME
 	}, o.Set...))
-	if key, err = node.OpenRemoteKey(ctx, o.RemoteKey); err != nil {
+	if key, err = openNodeKey(ctx, o.RemoteKey); err != nil {
 		hint := "The node doesn't inherit your shell's variables, so pass them with --set NAME=VALUE"
 		if strings.HasPrefix(o.RemoteKey, "awskms:") {
 			hint += ". It can't see ~/.aws either, so a profile needs AWS_SHARED_CREDENTIALS_FILE or AWS_CONFIG_FILE"
