@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/org"
 	"github.com/gossip-price/gossip-price/test/message"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // These tests change the working directory, so they can't run in parallel. test/docs/consortium.sh starts the
@@ -268,7 +269,7 @@ func TestChangeIgnoresOtherFilesInTheDirectory(t *testing.T) { //nolint:parallel
 	c.run(0, "", "org join ../acme")
 	accepted, settings := c.read("accepted/roster.txt"), c.read("../acme/network.env")
 	if err := os.Symlink("../beta/accepted", "../acme/.roster"); err != nil {
-		t.Skip(err)
+		skip.Unavailablef(t, "%v", err)
 	}
 	for _, name := range []string{"local.sh", "alpha.env", "docker-compose.yaml"} {
 		c.write("../acme/"+name, "# unexpected\n")

@@ -185,7 +185,7 @@ func checkTimerSlack(t *testing.T, program string) {
 	runtime.LockOSThread() // children inherit this thread's slack, and the thread ends with the test
 	for inherited, want := range map[uintptr]string{50_000: "1000000\n", 10_000: "10000\n"} {
 		if err := unix.Prctl(unix.PR_SET_TIMERSLACK, inherited, 0, 0, 0); err != nil {
-			t.Skip("this system has no timer slack:", err)
+			skip.Unavailablef(t, "this system has no timer slack: %v", err)
 		}
 		process := fmt.Sprintf("/proc/%d/", start(t, io.Discard, program).Process.Pid)
 		if name, err := os.ReadFile(process + "comm"); string(name) != "gossip-price\n" {
@@ -198,7 +198,7 @@ func checkTimerSlack(t *testing.T, program string) {
 		for _, thread := range threads {
 			slack, err := os.ReadFile("/proc/" + thread.Name() + "/timerslack_ns")
 			if errors.Is(err, os.ErrPermission) {
-				t.Skip("reading the slack of another process needs CAP_SYS_NICE")
+				skip.Unavailablef(t, "reading the slack of another process needs CAP_SYS_NICE")
 			}
 			if string(slack) != want {
 				t.Errorf("started with %d ns, a thread's slack is %q (error: %v), want %q", inherited, slack, err, want)

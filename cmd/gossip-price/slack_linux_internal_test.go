@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // TestFailedReexecKeepsOpenFileLimit runs in a child process that starts with a low soft limit, which Go raises.
@@ -27,7 +29,7 @@ func TestFailedReexecKeepsOpenFileLimit(t *testing.T) {
 
 	runtime.LockOSThread() // the slack belongs to a thread
 	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(50*time.Microsecond), 0, 0, 0); err != nil {
-		t.Skip("this system has no timer slack:", err)
+		skip.Unavailablef(t, "this system has no timer slack: %v", err)
 	}
 	os.Args = append(os.Args, strings.Repeat("x", 8<<20)) // too long, so execve fails
 	before := openFileLimit(t)

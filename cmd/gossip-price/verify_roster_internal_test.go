@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -99,7 +100,7 @@ func TestVerifyAcceptsRostersThatANodeWouldReject(t *testing.T) {
 func TestVerifyReadsTheRosterFromAPipe(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat("/dev/fd"); err != nil {
-		t.Skip("pipes have no path on this system")
+		skip.Unavailablef(t, "pipes have no path on this system")
 	}
 	rows, members := rowsWithQuorums(t, 3)
 	reader, writer, err := os.Pipe()

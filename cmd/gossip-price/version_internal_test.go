@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func TestShortenReducesPseudoVersionsToTheCommit(t *testing.T) {
@@ -38,7 +40,7 @@ func newCheckout(t *testing.T) checkout {
 	t.Helper()
 	for _, program := range []string{"git", "sh", "awk", "sha256sum"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(err)
+			skip.Unavailablef(t, "%v", err)
 		}
 	}
 	c := checkout{t, t.TempDir()}

@@ -18,6 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/org"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 const partner = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
@@ -231,7 +232,7 @@ func TestFailedWriteIsUndone(t *testing.T) {
 	link := filepath.Join(o.Dir, ".roster")
 	err := os.Symlink("nowhere", link)
 	if err != nil {
-		t.Skip(err)
+		skip.Unavailablef(t, "%v", err)
 	}
 	_, err = org.Change(o, morning())
 	wantText(t, fmt.Sprint(err), "write .roster/roster.txt")

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // Certificate is a self-signed certificate that serves as its own CA. Both fields are paths of PEM files.
@@ -54,7 +56,7 @@ func StartTCP(t testing.TB, ip string, options ...string) (server *Server, hostP
 	t.Helper()
 	free, err := new(net.ListenConfig).Listen(t.Context(), "tcp", net.JoinHostPort(ip, "0"))
 	if err != nil {
-		t.Skipf("cannot listen on %s: %v", ip, err)
+		skip.Unavailablef(t, "cannot listen on %s: %v", ip, err)
 	}
 	hostPort = free.Addr().String()
 	_ = free.Close()
@@ -91,6 +93,6 @@ func BlackHole(t testing.TB) string {
 		}
 		t.Cleanup(func() { _ = conn.Close() })
 	}
-	t.Skip("cannot fill a listener's accept queue on this system")
+	skip.Unavailablef(t, "cannot fill a listener's accept queue on this system")
 	return ""
 }
