@@ -127,18 +127,14 @@ func lastCertificates(ctx context.Context, self identity, journal *store.Journal
 }
 
 // lastRoundsOfPairs returns the latest round of each pair in GP_PAIRS, sorted and deduplicated. A quiet pair's round
-// can be as old as GP_HEARTBEAT, and a halted pair's several days old.
+// can be as old as GP_HEARTBEAT, and a halted pair's several days old. A normal start finds all in the last 100 rounds.
 func lastRoundsOfPairs(ctx context.Context, self identity, journal *store.Journal) ([]consensus.Round, error) {
-	ages := []time.Duration{self.policy.Heartbeat}
+	maxAge, until := self.policy.Heartbeat, lastSecond(self.currentRound(), self.policy.Interval)
 	if self.cfg.Feeds != nil {
-		ages = append(ages, min(self.cfg.Archive, 7*24*time.Hour))
+		maxAge = min(self.cfg.Archive, 7*24*time.Hour)
 	}
 	last := map[price.Pair]consensus.Round{}
-	for _, age := range ages {
-		entries, err := journal.LastOfEachScope(ctx, self.roundAgo(age), lastSecond(self.currentRound(), self.policy.Interval))
-		if err != nil {
-			return nil, err
-		}
+	note := func(entries []store.Entry, err error) error {
 		for _, entry := range entries {
 			for _, pair := range entry.Pairs {
 				if _, isConfigured := slices.BinarySearch(self.policy.Pairs, pair); isConfigured {
@@ -146,11 +142,15 @@ func lastRoundsOfPairs(ctx context.Context, self identity, journal *store.Journa
 				}
 			}
 		}
-		if len(last) == len(self.policy.Pairs) {
-			break
+		return err
+	}
+	err := note(journal.Index(ctx, self.roundAgo(min(100*self.policy.Interval, maxAge)), until))
+	for _, age := range []time.Duration{self.policy.Heartbeat, maxAge} {
+		if err == nil && len(last) < len(self.policy.Pairs) {
+			err = note(journal.LastOfEachScope(ctx, self.roundAgo(age), until))
 		}
 	}
-	return slices.Compact(slices.Sorted(maps.Values(last))), nil
+	return slices.Compact(slices.Sorted(maps.Values(last))), err
 }
 
 // storedPrices returns the prices in a certificate that are already in the database.

@@ -30,7 +30,7 @@ type syncer struct {
 	metrics       *metrics
 	missed        chan missedRound // capacity 1
 	syncRequested atomic.Bool      // set by syncAllSoon
-	restored      consensus.Round  // the newest round in the journal at startup
+	restored      consensus.Round  // where the first catch-up with a peer starts
 	busy          sync.Map         // peers with a request in flight; a peer serves one request at a time
 }
 
@@ -52,6 +52,10 @@ const (
 )
 
 func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keeper) *syncer {
+	restored := m.restored
+	if self.policy.DeviationThreshold > 0 { // the last price of a pair that was just added can be this old
+		restored = min(restored, self.roundAgo(self.policy.Heartbeat))
+	}
 	return &syncer{
 		identity: self,
 		engine:   m.engine,
@@ -60,7 +64,7 @@ func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keep
 		link:     l,
 		metrics:  m.metrics,
 		missed:   make(chan missedRound, 1),
-		restored: m.restored,
+		restored: restored,
 	}
 }
 
@@ -73,16 +77,14 @@ func (s *syncer) Run(ctx context.Context) {
 	defer requests.Wait()
 	requests.Go(func() { s.fetchMissed(ctx) })
 	newcomers := rate.NewLimiter(rate.Every(syncInterval/syncPeers), syncPeers)
-	compared, _ := lru.New[peer.ID, consensus.Round](maxCompared) // only fails for a size below 1
-	otherwise := s.restored                                       // for a peer that isn't in compared
+	compared := newComparisons(s.restored)
 	lastSync, page := time.Now(), 0
 	var before []peer.ID
 	for global.Wait(ctx, global.UntilTick(peerPoll)) {
 		peers := s.syncCandidates()
 		syncRequested := s.syncRequested.Swap(false)
 		if syncRequested {
-			compared.Purge()
-			otherwise = 0
+			compared = newComparisons(0) // a catch-up in flight updates the old one
 		}
 		for i, id := range peers {
 			isRequested := syncRequested && i < syncPeers
@@ -93,22 +95,25 @@ func (s *syncer) Run(ctx context.Context) {
 				continue
 			}
 			lastSync = time.Now()
-			since, found := compared.Get(id)
-			if !found {
-				since = otherwise
-			}
+			c, counter := compared, page
+			requests.Go(func() { s.catchUp(ctx, id, c, counter) })
 			if isDue {
 				page++
 			}
-			now, oldPage := s.currentRound(), page
-			requests.Go(func() {
-				if s.catchUp(ctx, id, since, now, oldPage) {
-					compared.Add(id, now)
-				}
-			})
 		}
 		before = peers
 	}
+}
+
+// comparisons holds the round of the last successful catch-up with each peer.
+type comparisons struct {
+	byPeer    *lru.Cache[peer.ID, consensus.Round]
+	otherwise consensus.Round // for all other peers
+}
+
+func newComparisons(otherwise consensus.Round) comparisons {
+	byPeer, _ := lru.New[peer.ID, consensus.Round](maxCompared) // only fails for a size below 1
+	return comparisons{byPeer: byPeer, otherwise: otherwise}
 }
 
 // missedRound is a round that ended without a certificate.
@@ -159,23 +164,38 @@ func (s *syncer) syncCandidates() []peer.ID {
 	return append(members, others...)
 }
 
-// catchUp requests the missing certificates from one page before round since until round now, and reports whether it
-// succeeded. It also searches one older page, which the counter selects in rotation. A gap there is unlikely to be the
-// only one, so it then requests everything.
-func (s *syncer) catchUp(ctx context.Context, id peer.ID, since, now consensus.Round, counter int) bool {
-	oldest, step := s.policy.WantFrom(now), consensus.Round(s.policy.Interval/time.Second)
-	length := syncPage * step
+// catchUp requests the missing certificates of the newest page, of the rounds since the last catch-up with the peer,
+// and of one older page, which the counter selects in rotation. A gap in that page is unlikely to be the only one, so it
+// then requests everything. The newest page goes first, so that a peer that never responds costs little.
+func (s *syncer) catchUp(ctx context.Context, id peer.ID, compared comparisons, counter int) {
+	now, step := s.currentRound(), consensus.Round(s.policy.Interval/time.Second)
+	oldest, length := s.policy.WantFrom(now), syncPage*step
 	pageBefore := func(r consensus.Round) consensus.Round { return max(oldest+length, r-r%step) - length }
-	from := pageBefore(min(since, now))
-	if _, ok := s.fetchRange(ctx, id, from, now); !ok || from == oldest {
-		return ok
+	recent := pageBefore(now)
+	if _, ok := s.fetchRange(ctx, id, recent, now); !ok || recent == oldest {
+		return
 	}
-	pages := (now - oldest + length - 1) / length
-	until := now - consensus.Round(counter)%pages*length
-	if fetched, _ := s.fetchRange(ctx, id, pageBefore(until), until); fetched == 0 {
-		return true
+	since, found := compared.byPeer.Get(id)
+	if !found {
+		since = compared.otherwise
 	}
-	return s.catchUp(ctx, id, 0, now, 0)
+	if since > now { // the clock was set back
+		since = 0
+	}
+	if since < recent+length/2 { // the rounds just before since may have reached the peer later
+		if _, ok := s.fetchRange(ctx, id, pageBefore(since), recent); !ok {
+			return
+		}
+	}
+	pages := (recent - oldest + length - 1) / length
+	until := recent - consensus.Round(counter)%pages*length
+	fetched, ok := s.fetchRange(ctx, id, pageBefore(until), until)
+	if fetched > 0 {
+		_, ok = s.fetchRange(ctx, id, oldest, recent)
+	}
+	if ok {
+		compared.byPeer.Add(id, now)
+	}
 }
 
 // fetchRange requests a range of rounds from a peer (rule 7.1), and returns the number of new certificates and whether

@@ -260,3 +260,20 @@ func TestLongReadsLetWritesThrough(t *testing.T) {
 		}
 	}
 }
+
+// A node must also start if its disk is too full for the index.
+func TestLastOfEachScopeSkipsEarlierCertificatesIfIndexed(t *testing.T) {
+	t.Parallel()
+	w := storetest.FixedNetwork(t, network, 1, 1)
+	j := open(t, filepath.Join(t.TempDir(), "main.db"))
+	keep(t, j, w, w.Certify(t, first, 1), w.Certify(t, first+1, 1), w.Certify(t, first+2, 1))
+	for _, want := range []int{1, 2} {
+		entries, err := j.LastOfEachScope(t.Context(), first, first+1)
+		if err != nil || len(entries) != want || entries[want-1].Round != first+1 {
+			t.Fatalf("got %v, error %v; want %d entries that end with round %d", entries, err, want, first+1)
+		}
+		if err := j.Exec(t.Context(), "DROP INDEX IF EXISTS certificates_term"); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -3,11 +3,13 @@ package store
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"math"
 	"slices"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // listPage limits the certificates that one transaction reads for the calls in this file. They can cover the whole
@@ -20,8 +22,8 @@ const (
 		ORDER BY round, certificates.number LIMIT ?6`
 	selectLastOfScopesSQL = `SELECT c.number, round, root, c.term, completed, waiting, refused
 		FROM terms CROSS JOIN certificates c ON c.number = (
-			SELECT number FROM certificates WHERE term = terms.number AND round BETWEEN ?1 AND ?2
-			ORDER BY round DESC LIMIT 1)
+			SELECT number FROM certificates INDEXED BY certificates_term
+			WHERE term = terms.number AND round BETWEEN ?1 AND ?2 ORDER BY round DESC LIMIT 1)
 		WHERE terms.number > ?5 ORDER BY terms.number LIMIT ?6`
 )
 
@@ -31,10 +33,14 @@ func (j *Journal) Index(ctx context.Context, from, until consensus.Round) (list 
 	return j.listEntries(ctx, selectRangeSQL, from, until)
 }
 
-// LastOfEachScope is like Index, but lists only the last certificate for each combination of Term and Pairs, in no
-// particular order. Its cost depends on the number of combinations, not on the number of certificates.
+// LastOfEachScope is like Index, but has no particular order, and may omit all but the last certificate for each
+// combination of Term and Pairs. Its cost depends on the number of combinations in the journal.
 func (j *Journal) LastOfEachScope(ctx context.Context, from, until consensus.Round) (list []Entry, err error) {
-	return j.listEntries(ctx, selectLastOfScopesSQL, from, until)
+	list, err = j.listEntries(ctx, selectLastOfScopesSQL, from, until)
+	if errors.Is(err, global.ErrSchema) { // a full disk postpones the migration that adds the index
+		return j.Index(ctx, from, until)
+	}
+	return list, err
 }
 
 func (j *Journal) listEntries(ctx context.Context, query string, from, until consensus.Round) ([]Entry, error) {

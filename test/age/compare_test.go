@@ -35,7 +35,9 @@ func compare(t *testing.T, operation, unit string, prepare func(history int) (ru
 	}
 }
 
-func median(list []time.Duration) time.Duration { return slices.Sorted(slices.Values(list))[len(list)/2] }
+func median(list []time.Duration) time.Duration {
+	return slices.Sorted(slices.Values(list))[len(list)/2]
+}
 
 func check(t *testing.T, err error) {
 	t.Helper()

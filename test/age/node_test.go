@@ -21,8 +21,8 @@ import (
 // journalUnit is a tenth of the default GP_ARCHIVE.
 const journalUnit = 48 * time.Hour / tenfold
 
-// withJournals returns the result of measure for a network whose journals are full. It has two members with 20 pairs,
-// 1-second rounds, a roster file and a feeds file.
+// withJournals returns the result of measure for a network whose journals are full. It has two members with 1-second
+// rounds, a roster file and a feeds file. With more than five pairs, a catch-up would cover less than a day.
 func withJournals(t *testing.T, history int, measure func(n *simulation.Network) time.Duration) (cost time.Duration) {
 	t.Helper()
 	feeds := filepath.Join(t.TempDir(), "feeds.yaml")
@@ -34,7 +34,7 @@ func withJournals(t *testing.T, history int, measure func(n *simulation.Network)
 		n.Settings.FetchPriceInterval, n.Settings.Sources = time.Second, []string{"api"}
 		n.Settings.Archive = time.Duration(history) * journalUnit
 		err := n.Settings.ReadFeeds(feeds)
-		n.SetPairs(20)
+		n.SetPairs(4)
 		roster := strings.Join([]string{fmt.Sprint(n.Nodes[0].Signer()), fmt.Sprint(n.Nodes[1].Signer()), "quorum=2"}, "\n")
 		n.SetRoster(roster)
 		for _, member := range n.Nodes {
@@ -78,7 +78,7 @@ func TestRestartCostsTheSameWithMoreHistory(t *testing.T) { //nolint:paralleltes
 	compare(t, "Restart with an added pair", "4.8 hours of journal", func(history int) func() time.Duration {
 		return func() time.Duration {
 			return withJournals(t, history, func(n *simulation.Network) time.Duration {
-				n.SetPairs(21)
+				n.SetPairs(5)
 				return ownCPU(func() { n.StartAll(); simulation.Pass(10 * time.Second) })
 			})
 		}

@@ -122,7 +122,7 @@ func TestPartitionedNodeFetchesItsWholeAbsenceAtOnce(t *testing.T) { //nolint:pa
 	})
 }
 
-// Nothing tells the node that it has lost these certificates. The newer one is three pages back. Finding it makes the
+// Nothing tells the node that it has lost these certificates. The newer one is over 1,200 rounds old. Finding it makes the
 // node compare the whole day, instead of taking a minute for each page.
 func TestCatchUpRepairsGapsBehindNewerRounds(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
@@ -142,5 +142,31 @@ func TestCatchUpRepairsGapsBehindNewerRounds(t *testing.T) { //nolint:parallelte
 		n.StartAll()
 		simulation.Pass(7 * time.Minute)
 		wantCertificates(n, n.Nodes[3], 2, older, newer) // before the loss, and again after it
+	})
+}
+
+// The others signed the pair 1,200 rounds ago, and won't again until the heartbeat. The node's own journal is up to date.
+func TestNodeFetchesLastPriceOfAddedQuietPairAtOnce(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		n.Log = slog.LevelError
+		n.Settings.DeviationThreshold, n.Settings.Heartbeat = 10_000, 2*time.Hour
+		n.Feed = func(_ int, round consensus.Round, pair price.Pair) string {
+			if pair == "P001-USD" {
+				return "3000"
+			}
+			return fmt.Sprint(1000 + 1000*(round%2))
+		}
+		n.SetPairs(2)
+		signBriefly(n, n.Nodes[:3]...)
+		simulation.Pass(50 * time.Minute)
+		n.SetPairs(1)
+		late := n.Nodes[3]
+		restartWithInterval(n, 5*time.Second, n.Nodes...)
+		simulation.Pass(20 * time.Second)
+		n.SetPairs(2)
+		restartWithInterval(n, 5*time.Second, n.Nodes[0], late) // no quorum, so it can't be signed again
+		simulation.Pass(15 * time.Second)
+		signed := n.Nodes[0].Events(node.Certified)[0].Certificate.Round
+		wantCertificates(n, late, 2, signed) // for the first pair, and now for the added one
 	})
 }
