@@ -3,6 +3,7 @@ package history
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -12,6 +13,12 @@ import (
 // four nodes, or ten attempts with 1,000 pairs and 31 observers. The latest row of each pair is kept in
 // addition to this limit.
 const MaxBytes = 32 << 20
+
+// Long rounds would take weeks to reach MaxBytes, so attempts also expire.
+const (
+	maxAge      = 72 * time.Hour // covers a weekend
+	minAttempts = 500            // kept regardless of their age; the most rounds that the API lists
+)
 
 // Estimated sizes of an attempt's parts, in bytes, rounded up.
 const (
@@ -35,10 +42,21 @@ func (h *History) trimMemory(changed ...*attempt) {
 		h.bytes += a.bytes
 	}
 	for h.bytes > MaxBytes {
-		h.release(h.attempts[0])
-		h.attempts[0] = nil // otherwise the underlying array would keep it alive
-		h.attempts = h.attempts[1:]
+		h.evictOldest()
 	}
+}
+
+// expire evicts the attempts that are more than maxAge older than a round that has just ended.
+func (h *History) expire(ended consensus.Round) {
+	for len(h.attempts) > minAttempts && ended.Start().Sub(h.attempts[0].Round.Start()) > maxAge {
+		h.evictOldest()
+	}
+}
+
+func (h *History) evictOldest() {
+	h.release(h.attempts[0])
+	h.attempts[0] = nil // otherwise the underlying array would keep it alive
+	h.attempts = h.attempts[1:]
 }
 
 // release does the bookkeeping for an attempt that is about to be removed. If the attempt holds a pair's

@@ -1,6 +1,6 @@
 // Package history keeps an in-memory record of recent rounds: their prices, observations and signatures. It
 // does no I/O and gets the time from its caller. Memory use is capped at MaxBytes by evicting the oldest
-// attempts.
+// attempts, which also expire after a few days.
 //
 // A round can be as short as one second, with 1,000 prices from each of 31 observers. The write path
 // (Fetched, Certified, Ended) therefore does little more than store its arguments, and leaves the work to
@@ -109,6 +109,7 @@ func (h *History) Ended(list []consensus.AttemptState) {
 		h.recordQuiet(state)
 		h.addToTally(a)
 		h.trimMemory(a)
+		h.expire(state.Round)
 	}
 }
 

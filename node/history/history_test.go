@@ -425,3 +425,26 @@ func TestRoundShowsObserversOutsideRoster(t *testing.T) {
 		t.Error("a fetched observation counts as received, want only gossiped ones to count")
 	}
 }
+
+// Small rounds would take weeks to reach the memory limit, and the node's memory would grow all that time.
+func TestOldRoundsAreEvictedBelowMemoryLimit(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	for length, want := range map[time.Duration]int{
+		time.Minute:      3*24*60 + 1, // three days
+		10 * time.Minute: 500,
+	} {
+		n := newNetwork(t, eth)
+		h := n.history()
+		n.add(t, h, first, n.all("3000")...)
+		for passed := length; passed <= 7*day; passed += length {
+			h.Ended([]consensus.AttemptState{{Attempt: consensus.Attempt{Round: first + consensus.Round(passed/time.Second)}}})
+		}
+		if got := len(h.Rounds(nil, history.Query{}, at(first, 7*day))); got != want {
+			t.Errorf("after a week of %v rounds, %d are in memory, want %d", length, got, want)
+		}
+		if latest, ok := h.Latest(eth, at(first, 7*day)); !ok || latest.RoundTime.Time != at(first, 0) {
+			t.Errorf("%v rounds: Latest = %+v, %t; want the first round's price", length, latest, ok)
+		}
+	}
+}
