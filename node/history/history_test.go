@@ -438,7 +438,8 @@ func TestOldRoundsAreEvictedBelowMemoryLimit(t *testing.T) {
 		h := n.history()
 		n.add(t, h, first, n.all("3000")...)
 		for passed := length; passed <= 7*day; passed += length {
-			h.Ended([]consensus.AttemptState{{Attempt: consensus.Attempt{Round: first + consensus.Round(passed/time.Second)}}})
+			round := first + consensus.Round(passed/time.Second)
+			h.Ended([]consensus.AttemptState{{Attempt: consensus.Attempt{Round: round}}})
 		}
 		if got := len(h.Rounds(nil, history.Query{}, at(first, 7*day))); got != want {
 			t.Errorf("after a week of %v rounds, %d are in memory, want %d", length, got, want)
