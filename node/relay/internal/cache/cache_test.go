@@ -117,3 +117,18 @@ func TestManyRoundsAreThinnedOut(t *testing.T) {
 		}
 	}
 }
+
+// Each expired row would evict the other, and so seem new forever.
+func TestRecallIgnoresExpiredRows(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	terms := []contracts.Term{{Term: roster.Term{Members: f.network.Roster, Quorum: 2}}}
+	f.SetRules(cache.Rules{Network: "test", Contract: contracts.Settings{Terms: terms, MaxAge: time.Minute}})
+	var got []bool
+	for _, round := range []int{100, 110, 100, 990, 990} {
+		got = append(got, f.Recall(f.row(round), at(1000)))
+	}
+	if want := []bool{false, false, false, true, false}; !slices.Equal(got, want) {
+		t.Errorf("recalled %v, want %v", got, want)
+	}
+}

@@ -17,12 +17,14 @@ type Signed struct {
 	Price           price.Price
 }
 
-// Recall records a row that the relay may have missed, if it is valid. It reports whether the row was new.
+// Recall records a row that the relay may have missed, if it is valid and unexpired. It reports whether
+// the row was new.
 func (p *Prices) Recall(row consensus.Row, now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	sameRound := func(s Signed) bool { return row.RoundTime.Equal(s.Round) }
-	if _, wanted := p.byPair[row.Pair]; !wanted || slices.ContainsFunc(p.signed[row.Pair], sameRound) {
+	expired := now.Sub(row.ObservedTime.Time) > p.rules.Contract.MaxAge
+	if _, wanted := p.byPair[row.Pair]; !wanted || expired || slices.ContainsFunc(p.signed[row.Pair], sameRound) {
 		return false
 	}
 	_, err := p.rules.apply(row, p.verifier)
