@@ -77,7 +77,7 @@ func mirrorStart(
 	for _, member := range network.Roster {
 		signers = append(signers, member.String())
 	}
-	addr := fmt.Sprint("127.0.0.1:", cluster.FreePortIn(t, 22000, 22999))
+	addr := fmt.Sprint("127.0.0.1:", cluster.FreePort(t))
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	check(t, err)
 	command := exec.CommandContext(t.Context(), program, "mirror", "--follow", "--from", from, "--addr", addr,

@@ -1,12 +1,14 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os/signal"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -21,9 +23,9 @@ import (
 )
 
 // A following mirror fills the gaps in its database when it starts, and polls each node for new rounds. A row can
-// also arrive late, at any age, so the mirror rescans each of these windows. Only a rescan reads stored rows again,
-// and it pauses after each page that has nothing new, so its cost depends on neither the history nor the sources.
-var windows = [...]time.Duration{10 * time.Minute, 3 * time.Hour, 48 * time.Hour, wholeHistory}
+// also arrive late, at any age, so the mirror rescans each of these windows and the whole history. A rescan pauses
+// after each page that has nothing new, so its cost doesn't depend on the history.
+var windows = [...]time.Duration{10 * time.Minute, 3 * time.Hour, 48 * time.Hour}
 
 const (
 	wholeHistory = 100 * 365 * 24 * time.Hour
@@ -77,17 +79,19 @@ func (m *mirror) follow(ctx context.Context, env *cli.Env, cfg *config.Config, t
 	return group.Wait()
 }
 
-// startScans starts every scan but the polls. The sources begin their rescans one after another.
+// startScans starts every scan but the polls. The rescan of the whole history waits until fill ends or fails, because
+// it would split a gap into parts that are too short for a restart to find.
 func (m *mirror) startScans(ctx context.Context, served *service, start func(func())) {
 	gaps := m.gaps(ctx)
-	for i, src := range m.sources {
+	for _, src := range m.sources {
 		if src.client == nil {
-			start(func() { m.fill(ctx, src, []span{{}}, served) })
+			start(func() { m.copyFile(ctx, src, served) })
 			continue
 		}
-		start(func() { m.fill(ctx, src, gaps, served) })
+		rescanAll := sync.OnceFunc(func() { start(func() { m.rescan(ctx, src, wholeHistory, served.status) }) })
+		start(func() { m.fill(ctx, src, gaps, served, rescanAll) })
 		for _, window := range windows {
-			start(func() { m.rescan(ctx, src, window, time.Duration(i+1)*minPause, served.status) })
+			start(func() { m.rescan(ctx, src, window, served.status) })
 		}
 	}
 }
@@ -110,48 +114,68 @@ func (m *mirror) poll(ctx context.Context, src *source, status *status) {
 	}
 }
 
-// fill copies the gaps from a source. After a failure it resumes, unless the source is an unreadable file.
-func (m *mirror) fill(ctx context.Context, src *source, gaps []span, served *service) {
-	var sum tally
-	for gaps = slices.Clone(gaps); len(gaps) > 0; {
-		t, err := m.scan(ctx, src, gaps[0])
-		if ctx.Err() != nil {
-			return
+// copyFile copies a file, and starts over after a database error.
+func (m *mirror) copyFile(ctx context.Context, src *source, served *service) {
+	t, err := m.scan(ctx, src, span{})
+	for errors.As(err, new(databaseError)) && global.Wait(ctx, retryPause) {
+		t, err = m.scan(ctx, src, span{})
+	}
+	if ctx.Err() == nil {
+		if served.polled(src, err); err == nil {
+			served.copied(ctx, src, t)
 		}
+	}
+}
+
+// fill copies the gaps from a node, and moves a failed one to the end. It copies a gap that has a lower bound in
+// parts, oldest first, so that an interruption leaves the rest next to the recent rounds, where a restart finds it.
+func (m *mirror) fill(ctx context.Context, src *source, gaps []span, served *service, rescanAll func()) {
+	var sum tally
+	for step := minGap; len(gaps) > 0; {
+		part, rest := gaps[0], gaps[1:]
+		if end := m.limit(part.since).Add(step); !part.since.IsZero() && end.Before(cmp.Or(part.until, time.Now())) {
+			part.until, rest = end, slices.Concat([]span{{since: end, until: part.until}}, rest)
+		}
+		t, err := m.scan(ctx, src, part)
 		for r, n := range t.rows {
 			sum.rows[r] += n
 		}
+		if step *= 2; t.total() > 0 || err != nil || len(rest) < len(gaps) { // only an empty stretch grows the step
+			step = minGap
+		}
 		switch {
-		case errors.As(err, new(databaseError)):
-		case src.client != nil:
-			served.record(historyOf(src.name), err)
-		default:
-			if served.polled(src, err); err != nil {
-				return
-			}
-		}
-		if err == nil {
-			gaps = gaps[1:]
+		case err == nil:
+			gaps = rest
 			continue
+		case t.last.IsZero():
+			gaps = slices.Concat(gaps[1:], gaps[:1])
+		default:
+			gaps = slices.Concat(rest, []span{{since: part.since, until: t.last.Add(time.Second)}})
 		}
-		if !t.oldest.IsZero() {
-			gaps[0].until = t.oldest.Add(time.Second)
+		served.scannedHistory(ctx, src, err)
+		if rescanAll(); !global.Wait(ctx, pauseAfter(t, err)) {
+			return
 		}
-		global.Wait(ctx, m.pauseAfter(t, err))
 	}
-	src.filled.Store(true)
-	served.refresh(ctx)
-	served.log.Info("history copied", "source", src.name, "rows", sum.String())
+	served.scannedHistory(ctx, src, nil)
+	served.copied(ctx, src, sum)
+	rescanAll()
+}
+
+func (s *service) copied(ctx context.Context, src *source, t tally) {
+	s.refresh(ctx)
+	s.log.Info("history copied", "source", src.name, "rows", t.String())
 }
 
 // rescan cycles through a window one page at a time, newest first. After the first page it skips to a random round,
 // and likewise after a failure, so that neither restarts nor a broken page confine it to one part of the window.
-func (m *mirror) rescan(ctx context.Context, src *source, window, pause time.Duration, status *status) {
-	for next, skip := (span{}), true; global.Wait(ctx, pause); {
+// Only a cycle that skipped nothing clears a failure. poll reports the failures in recent rounds.
+func (m *mirror) rescan(ctx context.Context, src *source, window time.Duration, status *status) {
+	for next, skip, pause := (span{}), true, minPause; global.Wait(ctx, pause); {
 		next.since, next.onePage = m.limit(time.Now().Add(-window)), true
 		t, err := m.scan(ctx, src, next)
-		if window == wholeHistory && src.filled.Load() && ctx.Err() == nil && !errors.As(err, new(databaseError)) {
-			status.record(historyOf(src.name), err) // poll reports the failures in recent rounds
+		if window == wholeHistory && (err != nil || t.next == "" && next.until.IsZero()) {
+			status.scannedHistory(ctx, src, err)
 		}
 		switch {
 		case err != nil || t.next == "":
@@ -162,16 +186,21 @@ func (m *mirror) rescan(ctx context.Context, src *source, window, pause time.Dur
 		default:
 			next.cursor = t.next
 		}
-		skip, pause = err != nil, m.pauseAfter(t, err)
+		skip, pause = err != nil, pauseAfter(t, err)
 	}
 }
 
-// pauseAfter returns the pause before the next scan. The sources share the rate that pausePerRow allows.
-func (m *mirror) pauseAfter(t tally, err error) time.Duration {
+func (s *status) scannedHistory(ctx context.Context, src *source, err error) {
+	if ctx.Err() == nil && !errors.As(err, new(databaseError)) {
+		s.record(historyOf(src.name), err)
+	}
+}
+
+func pauseAfter(t tally, err error) time.Duration {
 	if err != nil {
 		return max(retryPause, time.Duration(t.rows[invalid])*pausePerRow)
 	} else if t.rows[stored] > 0 {
 		return 0
 	}
-	return max(minPause, time.Duration(t.total()*len(m.sources))*pausePerRow)
+	return max(minPause, time.Duration(t.total())*pausePerRow)
 }

@@ -1,10 +1,16 @@
 package mirror
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,8 +94,10 @@ func (a *archive) rowsSent() int {
 func follower(t *testing.T, network *storetest.Network, has []consensus.Row, sources ...*archive) *service {
 	t.Helper()
 	s := serviceOf(t, network)
-	s.cfg.Pairs = network.Pairs
 	if _, err := s.mirror.prices.Insert(t.Context(), has); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.load(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	for _, a := range sources {
@@ -124,7 +132,7 @@ func expectStored(t *testing.T, s *service, want int) {
 	}
 }
 
-func TestRereadingIsLimitedWhateverTheHistoryAndSources(t *testing.T) {
+func TestRereadingIsLimitedWhateverTheHistory(t *testing.T) {
 	t.Parallel()
 	const rowsPerPage, duration = 100, 25 * time.Second
 	// Each source sends the rounds at the ends of each gap. The last ten days of daily rounds look like gaps.
@@ -135,7 +143,7 @@ func TestRereadingIsLimitedWhateverTheHistoryAndSources(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				runFor(t, follower(t, network, rows, slices.Repeat([]*archive{a}, sources)...), duration)
 			})
-			limit := len(windows)*(int(duration/pausePerRow)+rowsPerPage) + sources*ends*len(network.Pairs)
+			limit := sources * ((len(windows)+1)*(int(duration/pausePerRow)+rowsPerPage) + ends*len(network.Pairs))
 			if a.rowsSent() > limit {
 				t.Errorf("%s rounds, %d sources: read %d rows, want at most %d", interval, sources, a.rowsSent(), limit)
 			}
@@ -233,4 +241,126 @@ func TestFailingCopyIsReportedAndResumed(t *testing.T) {
 	if limit := len(rows) + int(5*time.Minute/pausePerRow) + 500; a.rowsSent() > limit {
 		t.Errorf("read %d rows, want at most %d: one copy and the rescan", a.rowsSent(), limit)
 	}
+}
+
+// After 30 days of downtime, the first run stops at a page that is two days from the old end of the gap.
+func TestRestartFinishesInterruptedCatchUp(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart, 4*time.Hour, 45*6, 1)
+	broken, healthy := newArchive(t, rows, 2, 28*6), newArchive(t, rows, 2, -1)
+	synctest.Test(t, func(t *testing.T) {
+		s := follower(t, network, slices.Concat(rows[:1], rows[30*6:]), broken)
+		runFor(t, s, 5*time.Second)
+		s.mirror.sources[0].client = api.NewClient(healthy.url)
+		runFor(t, s, 5*time.Second)
+		expectStored(t, s, len(rows))
+	})
+}
+
+// watched is a database whose Insert fails once, and that counts the listings that search without a lower bound
+// and find nothing.
+type watched struct {
+	store.Prices
+	insertsUntilFailure, unbounded int
+}
+
+func (w *watched) Insert(ctx context.Context, rows []consensus.Row) (done store.Inserted, err error) {
+	if w.insertsUntilFailure--; w.insertsUntilFailure == 0 {
+		return done, errors.New("the database is down")
+	}
+	return w.Prices.Insert(ctx, rows)
+}
+
+func (w *watched) List(ctx context.Context, q store.Query) (store.Page, error) {
+	page, err := w.Prices.List(ctx, q)
+	if q.Pair == "" && q.Since.IsZero() && len(page.Rows) == 0 {
+		w.unbounded++
+	}
+	return page, err
+}
+
+// By the time of the retry, --since has moved past the first rows of the file, which is oldest first.
+func TestFileIsCopiedInFullAfterDatabaseError(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart, 15*time.Second, 100, 20)
+	var export []byte
+	for _, row := range slices.Backward(rows) {
+		line, _ := json.Marshal(row)
+		export = append(append(export, line...), '\n')
+	}
+	file := filepath.Join(t.TempDir(), "prices.jsonl")
+	if err := os.WriteFile(file, export, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		s := follower(t, network, nil)
+		s.mirror.sources, s.mirror.start = []*source{{name: file}}, "25m"
+		s.mirror.prices = &watched{Prices: s.mirror.prices, insertsUntilFailure: 2}
+		runFor(t, s, 2*retryPause)
+		expectStored(t, s, len(rows))
+	})
+}
+
+// Postgres would walk the older rows of another network in the same table.
+func TestGapSearchStopsAtFirstRound(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart, 20*time.Minute, 20, 1)
+	synctest.Test(t, func(t *testing.T) {
+		m := follower(t, network, rows).mirror
+		prices := &watched{Prices: m.prices}
+		m.prices = prices
+		if m.gaps(t.Context()); prices.unbounded > 0 {
+			t.Errorf("%d queries searched all the time before the first round, want 0", prices.unbounded)
+		}
+	})
+}
+
+// The run ends before a rescan could reach the older gap.
+func TestFailingGapDoesNotBlockOthers(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart, time.Hour, 300, 1)
+	a := newArchive(t, rows, 5, 0)
+	synctest.Test(t, func(t *testing.T) {
+		s := follower(t, network, rows[1:200], a)
+		var log bytes.Buffer
+		s.log = slog.New(slog.NewTextHandler(&log, nil))
+		runFor(t, s, retryPause+time.Second)
+		expectStored(t, s, len(rows)-1)
+		if text := log.String(); strings.Contains(text, "recovered") || strings.Contains(text, "history copied") {
+			t.Errorf("the log reports success although a gap remains:\n%s", text)
+		}
+	})
+}
+
+func TestBrokenOldPageWarnsUntilItIsRepaired(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart.AddDate(0, 0, -3), time.Minute, 60, 1)
+	broken, healthy := newArchive(t, rows, 10, 30), newArchive(t, rows, 10, -1)
+	synctest.Test(t, func(t *testing.T) {
+		s := follower(t, network, rows, broken)
+		var log bytes.Buffer
+		s.log = slog.New(slog.NewTextHandler(&log, nil))
+		runFor(t, s, 20*time.Minute)
+		if text := log.String(); !strings.Contains(text, "503") || strings.Contains(text, "recovered") {
+			t.Errorf("want a failure and no recovery in the log:\n%s", text)
+		}
+		s.mirror.sources[0].client = api.NewClient(healthy.url)
+		runFor(t, s, 3*time.Minute)
+		if check := s.Checks()[0]; strings.Contains(check.Detail, "503") {
+			t.Errorf("after the repair, the check %s says %q, want no error", check.Name, check.Detail)
+		}
+	})
+}
+
+// Only the first of many sources has a recent row.
+func TestManySourcesDoNotSlowRescans(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart, time.Second, 20, 20)
+	partial := slices.Concat(rows[:150], rows[151:])
+	complete, empty := newArchive(t, rows, 100, -1), newArchive(t, nil, 100, -1)
+	synctest.Test(t, func(t *testing.T) {
+		s := follower(t, network, partial, append([]*archive{complete}, slices.Repeat([]*archive{empty}, 31)...)...)
+		runFor(t, s, 90*time.Second)
+		expectStored(t, s, len(rows))
+	})
 }

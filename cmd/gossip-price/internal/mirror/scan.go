@@ -63,9 +63,8 @@ func (r result) String() string { return [...]string{"stored", "duplicate", "inv
 // tally counts the rows of a scan.
 type tally struct {
 	rows   [results]int
-	last   time.Time // the round of the valid row that was processed last
+	last   time.Time // the oldest round of the batch that was stored last
 	newest time.Time // the newest valid round
-	oldest time.Time // the oldest valid round
 	next   string    // the cursor of the next page, if the scan read only one
 }
 
@@ -227,7 +226,7 @@ func (s *scan) storeBatches(ctx context.Context) error {
 			}
 			return err
 		}
-		batch, due = batch[:0], nil
+		s.tally.last, batch, due = batch[0].RoundTime.Time, batch[:0], nil // store has sorted the batch
 	}
 	return nil
 }
@@ -238,14 +237,8 @@ func (s *scan) count(r result, row *consensus.Row) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.tally.rows[r]++
-	if row != nil {
-		s.tally.last = row.RoundTime.Time
-		if s.tally.last.After(s.tally.newest) {
-			s.tally.newest = s.tally.last
-		}
-		if s.tally.oldest.IsZero() || s.tally.last.Before(s.tally.oldest) {
-			s.tally.oldest = s.tally.last
-		}
+	if row != nil && row.RoundTime.After(s.tally.newest) {
+		s.tally.newest = row.RoundTime.Time
 	}
 }
 

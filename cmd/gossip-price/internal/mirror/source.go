@@ -40,7 +40,6 @@ type source struct {
 	stdin  io.Reader   // set if the file is "-"
 	// replay is 1 if the node last said that its prices are recorded, -1 if live, and 0 until it sends a valid row.
 	replay atomic.Int32
-	filled atomic.Bool // whether the gaps have been copied from it
 
 	mu         sync.Mutex // guards the fields below
 	reported   map[string]bool

@@ -144,10 +144,10 @@ const minGap = time.Hour
 // and before its oldest. Each includes the rounds at its ends, which may be incomplete. Each query steps back by a
 // tenth of the age, so a year takes about 80, and a gap shorter than two steps may be left to the rescans.
 func (m *mirror) gaps(ctx context.Context) (gaps []span) {
-	now := time.Now()
-	for at, step := now, minGap; ; {
-		var last time.Time // zero after an error too, so that everything older is copied
-		page, _ := m.prices.List(ctx, store.Query{Network: m.policy.Network, Until: at, Limit: 1})
+	now, first := time.Now(), m.firstRound(ctx, time.Time{})
+	for at, step := now, minGap; !first.IsZero() && at.After(first); {
+		last := first // after an error too, so that everything older is copied
+		page, _ := m.prices.List(ctx, store.Query{Network: m.policy.Network, Since: first, Until: at, Limit: 1})
 		if len(page.Rows) > 0 {
 			last = page.Rows[0].RoundTime.Time
 		}
@@ -156,12 +156,10 @@ func (m *mirror) gaps(ctx context.Context) (gaps []span) {
 		} else if at.Sub(last) > step {
 			gaps = append(gaps, span{since: last, until: m.firstRound(ctx, at).Add(time.Second)})
 		}
-		if last.IsZero() {
-			return gaps
-		}
 		step = max(minGap, now.Sub(last)/10)
 		at = last.Add(-step)
 	}
+	return append(gaps, span{until: first.Add(time.Second)})
 }
 
 // firstRound returns the first stored round at or after since. If it finds none or fails, it returns the zero time,
