@@ -127,13 +127,15 @@ func (m *mirror) copyFile(ctx context.Context, src *source, served *service) {
 	}
 }
 
-// fill copies the gaps from a node, and moves a failed one to the end. It copies a gap that has a lower bound in
+// fill copies the gaps from a node, and moves a failed part to the end. It copies a gap that has a lower bound in
 // parts, oldest first, so that an interruption leaves the rest next to the recent rounds, where a restart finds it.
 func (m *mirror) fill(ctx context.Context, src *source, gaps []span, served *service, rescanAll func()) {
 	var sum tally
+	began := time.Now() // poll covers the later rounds
 	for step := minGap; len(gaps) > 0; {
 		part, rest := gaps[0], gaps[1:]
-		if end := m.limit(part.since).Add(step); !part.since.IsZero() && end.Before(cmp.Or(part.until, time.Now())) {
+		end := m.limit(part.since).Add(step).Truncate(time.Second)
+		if !part.since.IsZero() && end.Before(cmp.Or(part.until, began)) {
 			part.until, rest = end, slices.Concat([]span{{since: end, until: part.until}}, rest)
 		}
 		t, err := m.scan(ctx, src, part)
@@ -143,15 +145,13 @@ func (m *mirror) fill(ctx context.Context, src *source, gaps []span, served *ser
 		if step *= 2; t.total() > 0 || err != nil || len(rest) < len(gaps) { // only an empty stretch grows the step
 			step = minGap
 		}
-		switch {
-		case err == nil:
-			gaps = rest
+		if gaps = rest; err == nil {
 			continue
-		case t.last.IsZero():
-			gaps = slices.Concat(gaps[1:], gaps[:1])
-		default:
-			gaps = slices.Concat(rest, []span{{since: part.since, until: t.last.Add(time.Second)}})
 		}
+		if !t.last.IsZero() {
+			part.until = t.last.Add(time.Second)
+		}
+		gaps = slices.Concat(rest, []span{part})
 		served.scannedHistory(ctx, src, err)
 		if rescanAll(); !global.Wait(ctx, pauseAfter(t, err)) {
 			return

@@ -112,7 +112,7 @@ func runFor(t *testing.T, s *service, d time.Duration) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var scans sync.WaitGroup
 	s.mirror.startScans(ctx, s, scans.Go)
-	time.Sleep(d)
+	<-time.After(d)
 	synctest.Wait()
 	cancel()
 	scans.Wait()
@@ -363,4 +363,31 @@ func TestManySourcesDoNotSlowRescans(t *testing.T) {
 		runFor(t, s, 90*time.Second)
 		expectStored(t, s, len(rows))
 	})
+}
+
+// The mirror has only the oldest of 60 rounds that are ten minutes apart, and starts in the middle of a second.
+func TestFillLeavesNoHolesBetweenParts(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart, 10*time.Minute, 60, 1)
+	for name, test := range map[string]struct {
+		since        string
+		broken, want int
+	}{
+		"relative --since":         {since: "5h", broken: -1, want: 30},
+		"the first part is broken": {broken: 57, want: 54},
+	} {
+		archive := newArchive(t, rows, 500, test.broken)
+		synctest.Test(t, func(t *testing.T) {
+			s := follower(t, network, rows[59:], archive)
+			s.mirror.start = test.since
+			<-time.After(time.Second / 2)
+			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
+			defer cancel()
+			s.mirror.fill(ctx, s.mirror.sources[0], s.mirror.gaps(ctx), s, func() {})
+			page, err := s.mirror.prices.List(t.Context(), store.Query{Network: "acme"})
+			if err != nil || len(page.Rows) < test.want {
+				t.Errorf("%s: got %d rows, error %v; want at least %d", name, len(page.Rows), err, test.want)
+			}
+		})
+	}
 }
