@@ -17,7 +17,7 @@ const MaxBytes = 32 << 20
 // Long rounds would take weeks to reach MaxBytes, so attempts also expire.
 const (
 	maxAge      = 72 * time.Hour // covers a weekend
-	minAttempts = 500            // kept regardless of their age; the most rounds that the API lists
+	minAttempts = 500            // about as many are kept regardless of their age, for a full page of /v1/rounds
 )
 
 // Estimated sizes of an attempt's parts, in bytes, rounded up.
@@ -49,7 +49,9 @@ func (h *History) trimMemory(changed ...*attempt) {
 // expire evicts the attempts that are more than maxAge older than a round that has just ended.
 func (h *History) expire(ended consensus.Round) {
 	for len(h.attempts) > minAttempts && ended.Start().Sub(h.attempts[0].Round.Start()) > maxAge {
-		h.evictOldest()
+		for range inRound(h.attempts, h.attempts[0].Round) { // part of a round would misreport its prices
+			h.evictOldest()
+		}
 	}
 }
 

@@ -449,3 +449,18 @@ func TestOldRoundsAreEvictedBelowMemoryLimit(t *testing.T) {
 		}
 	}
 }
+
+// With only its retry in memory, a round would claim that the pairs of its first attempt have no price.
+func TestRoundExpiresWithAllItsAttempts(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, eth)
+	h := n.history()
+	n.add(t, h, first, n.all("3000")...)
+	h.Ended([]consensus.AttemptState{{Attempt: consensus.Attempt{Round: first, Number: 1}}})
+	for i := range consensus.Round(499) {
+		h.Ended([]consensus.AttemptState{{Attempt: consensus.Attempt{Round: first + 600*(i+1)}}})
+	}
+	if got := h.Rounds(nil, history.Query{Round: new(first)}, at(first, 100*time.Hour)); len(got) != 0 {
+		t.Errorf("got %+v, want the round to be gone", got)
+	}
+}
