@@ -145,7 +145,7 @@ func lastRoundsOfPairs(ctx context.Context, self identity, journal *store.Journa
 		return err
 	}
 	err := note(journal.Index(ctx, self.roundAgo(min(100*self.policy.Interval, maxAge)), until))
-	for _, age := range []time.Duration{self.policy.Heartbeat, maxAge} {
+	for _, age := range slices.Compact([]time.Duration{self.policy.Heartbeat, maxAge}) {
 		if err == nil && len(last) < len(self.policy.Pairs) {
 			err = note(journal.LastOfEachScope(ctx, self.roundAgo(age), until))
 		}

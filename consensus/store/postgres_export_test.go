@@ -6,8 +6,9 @@ import "context"
 
 // Explain makes a database pass the plan of each SELECT to visit, line by line. Postgres also executes the plan.
 func Explain(db Prices, visit func(line string)) {
-	p := db.(*prices)
-	p.database = explainer{p.database, visit}
+	if p, ok := db.(*prices); ok {
+		p.database = explainer{p.database, visit}
+	}
 }
 
 type explainer struct {
