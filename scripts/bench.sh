@@ -5,6 +5,8 @@
 #          CPU, traffic and latency per signed price, and throughput under overload. -h lists the flags.
 #        scripts/bench.sh age [PATTERN]
 #          Cost of signing, a restart, a backlog, the status page and a mirror, with ten times the history.
+#        scripts/bench.sh month [-days N]
+#          Memory, goroutines and journal of four nodes, a relay and a mirror over a simulated month. It takes 15 minutes.
 #        scripts/bench.sh load [-pairs N] [-interval DURATION] [-duration DURATION]
 #          Sustained load on five nodes and Postgres. The default is 1,000 prices per second for 10 minutes.
 #        scripts/bench.sh idle [-duration DURATION]
@@ -107,6 +109,11 @@ case ${1:-} in
     echo '|---|---|---|---|---|'
     measure "${2:-.}" ./test/age
     ;;
+  month)
+    CGO_ENABLED=0 table go test -vet=off -tags slow,faketime -ldflags=-checklinkname=0 -timeout 0 -run '^$' \
+      -bench Month -benchtime 1x -exec 'env GOMAXPROCS=1 GOGC=400 GODEBUG=gcshrinkstackoff=1 TMPDIR=/dev/shm' \
+      ./cmd/gossip-price/internal/month -args "${@:2}"
+    ;;
   load)
     need_postgres
     measure '^TestSustainedLoadStoresEveryPriceOnce$' ./test/load -args -- "${@:2}"
@@ -140,5 +147,5 @@ case ${1:-} in
     go test -p 1 -run '^$' -bench '^BenchmarkInput' -benchmem -count 3 ./cmd/... ./consensus/roster ./global/... | compare_sizes
     ;;
   start) measure_start "${@:2}" ;;
-  *) die "usage: scripts/bench.sh cost|age|load|idle|table|read|mirror|speedup|crises|relay|input|start [ARGUMENT...]" ;;
+  *) die "usage: scripts/bench.sh cost|age|month|load|idle|table|read|mirror|speedup|crises|relay|input|start [ARGUMENT...]" ;;
 esac

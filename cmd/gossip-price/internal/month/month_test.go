@@ -39,8 +39,8 @@ const (
 	// fillDays is how long a node takes to fill its slowest buffer, the 4,096 events of /v1/stream. The journal
 	// is full after 2 days, and the rounds in memory after 3.5.
 	fillDays = 15
-	// maxGrowth allows for the sampling error of the heap profile, and for requests in flight.
-	maxGrowth = 1.05
+	// These allow for the sampling error of the heap profile, and for requests in flight.
+	maxGrowth, maxGoroutineGrowth = 1.05, 1.01
 )
 
 // BenchmarkMonth runs nodes, a relay and a mirror without a restart, and prints what they hold at the end of each
@@ -78,11 +78,11 @@ func BenchmarkMonth(b *testing.B) {
 			must(b, os.WriteFile(filepath.Join(*profiles, fmt.Sprintf("day%d.pprof", d)), out.Bytes(), 0o600))
 		}
 	}
-	checkLevel(b, "bytes of live heap", heap)
-	checkLevel(b, "goroutines", running)
-	checkLevel(b, "open files", files)
-	checkLevel(b, "bytes of journal", journal)
-	checkLevel(b, "bytes of write-ahead log", wal)
+	checkLevel(b, "bytes of live heap", heap, maxGrowth)
+	checkLevel(b, "goroutines", running, maxGoroutineGrowth)
+	checkLevel(b, "open files", files, maxGrowth)
+	checkLevel(b, "bytes of journal", journal, maxGrowth)
+	checkLevel(b, "bytes of write-ahead log", wal, maxGrowth)
 }
 
 // runDay monitors the services for a day, and returns the number of rounds that reached the contract.
@@ -146,7 +146,7 @@ func countRounds(b *testing.B, url string, start time.Time) int {
 }
 
 // checkLevel compares the medians of the first and the last third of the days after fillDays.
-func checkLevel(b *testing.B, what string, daily []int) {
+func checkLevel(b *testing.B, what string, daily []int, limit float64) {
 	full := daily[min(len(daily), fillDays):]
 	third := len(full) / 3
 	if third == 0 {
@@ -154,7 +154,7 @@ func checkLevel(b *testing.B, what string, daily []int) {
 		return
 	}
 	median := func(values []int) int { return slices.Sorted(slices.Values(values))[third/2] }
-	if early, late := median(full[:third]), median(full[len(full)-third:]); float64(late) > maxGrowth*float64(early) {
-		b.Errorf("the %s grew from %d to %d, want at most %.2f times as many", what, early, late, maxGrowth)
+	if early, late := median(full[:third]), median(full[len(full)-third:]); float64(late) > limit*float64(early) {
+		b.Errorf("the %s grew from %d to %d, want at most %.2f times as many", what, early, late, limit)
 	}
 }
