@@ -36,7 +36,7 @@ type bench struct {
 	runs     int
 	warmUp   time.Duration
 	duration time.Duration
-	window   time.Duration // the duration for price
+	window   time.Duration // the duration for price and steady
 	history  time.Duration
 	capacity int // networks that one core sustains; 0 means search for it
 	loops    int
@@ -88,6 +88,7 @@ func run(ctx context.Context, arguments []string, out, progress io.Writer) error
 func (b *bench) measurers() map[string]func(context.Context) ([]row, error) {
 	return map[string]func(context.Context) ([]row, error){
 		"price":    b.measurePrices,
+		"steady":   b.measureSteady,
 		"idle":     b.measureIdle,
 		"overload": b.measureOverload,
 		"starved":  b.measureStarved,
@@ -98,17 +99,17 @@ func parseFlags(arguments []string, progress io.Writer) (*bench, error) {
 	b := &bench{progress: progress}
 	flags := flag.NewFlagSet("scripts/bench.sh cost", flag.ContinueOnError)
 	flags.SetOutput(progress)
-	only := flags.String("only", "price,idle,overload,starved", "comma-separated `cases` to measure")
+	only := flags.String("only", "price,steady,idle,overload,starved", "comma-separated `cases` to measure")
 	sizes := flags.String("pairs", "1,1000",
 		"comma-separated `counts` of pairs per round; overload and starved use\nthe last count")
 	flags.StringVar(&b.commit, "commit", "", "also measure this `commit`, alternating runs with the checkout")
 	flags.IntVar(&b.runs, "runs", 2,
-		"number of runs for price and idle; overload and starved run once, for\nthe same total time")
+		"number of runs for price, steady and idle; overload and starved run\nonce, for the same total time")
 	flags.DurationVar(&b.warmUp, "warmup", 8*time.Second, "warm-up time before each measurement")
 	flags.DurationVar(&b.duration, "duration", 15*time.Second, "length of each run, in whole seconds")
 	flags.DurationVar(&b.window, "window", time.Minute,
-		"for price: replaces -duration, and should be whole minutes, because\nnodes catch up once a minute")
-	flags.DurationVar(&b.history, "history", config.Default().Archive, "for price: how far back a full journal reaches")
+		"for price and steady: replaces -duration, and should be whole minutes,\nbecause nodes catch up once a minute")
+	flags.DurationVar(&b.history, "history", config.Default().Archive, "for price and steady: how far back a full journal reaches")
 	flags.IntVar(&b.capacity, "carried", 0,
 		"for overload: the number of `networks` that one core can sustain\n(default: search for it)")
 	flags.IntVar(&b.loops, "loops", 2, "for starved: the number of busy loops on the core")
@@ -121,7 +122,7 @@ func parseFlags(arguments []string, progress io.Writer) (*bench, error) {
 	b.cases = strings.Split(*only, ",")
 	for _, name := range b.cases {
 		if b.measurers()[name] == nil {
-			return nil, fmt.Errorf("-only: unknown case %q: want price, idle, overload or starved", name)
+			return nil, fmt.Errorf("-only: unknown case %q: want price, steady, idle, overload or starved", name)
 		}
 	}
 	for text := range strings.SplitSeq(*sizes, ",") {

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,33 +27,25 @@ func goalsFor(pairs int, floor time.Duration) priceGoals {
 	return map[int]priceGoals{1: goals(10, 10), 1000: goals(5, 0.5)}[pairs]
 }
 
-// maxAgeRatio is the target for the CPU time with full journals, relative to new ones.
-const maxAgeRatio = 1.15
-
-// measurePrices measures a single network with no competing load, for each number of pairs. Each run with full journals
-// follows one with new journals.
+// measurePrices measures a single network with full journals and no competing load, for each number of pairs.
 func (b *bench) measurePrices(ctx context.Context) (rows []row, err error) {
 	for _, pairs := range b.sizes {
 		var floors []time.Duration
-		withNew := map[*result]*result{}
 		results, err := b.alternate(pluralize(pairs, "pair"), func(v version, r *result) error {
 			samples, err := timeFloor(pairs)
 			if err != nil {
 				return err
 			}
 			floors = append(floors, samples...)
-			withNew[r] = cmp.Or(withNew[r], &result{})
-			l := load{program: v.program, networks: 1, pairs: pairs, interval: time.Second}
-			if err := b.measureUnpinned(ctx, l, withNew[r]); err != nil {
-				return err
-			}
-			l.history = b.history
-			return b.measureUnpinned(ctx, l, r)
+			l := load{program: v.program, networks: 1, pairs: pairs, interval: time.Second, history: b.history}
+			return runFleet(ctx, l, func(ctx context.Context, f *fleet) error {
+				return b.measureUnpinned(ctx, f, r)
+			})
 		})
 		if err != nil {
 			return nil, err
 		}
-		rows = append(rows, priceRows(pairs, percentile(floors, 50), results, withNew)...)
+		rows = append(rows, priceRows(pairs, percentile(floors, 50), results)...)
 	}
 	return rows, nil
 }
@@ -76,14 +67,11 @@ func (b *bench) alternate(title string, measure func(version, *result) error) ([
 	return results, nil
 }
 
-func (b *bench) measureUnpinned(ctx context.Context, l load, r *result) error {
-	err := runFleet(ctx, l, func(ctx context.Context, f *fleet) error {
-		if err := wait(ctx, b.warmUp); err != nil {
-			return err
-		}
-		return r.measureRounds(ctx, f, b.window)
-	})
-	if err != nil {
+func (b *bench) measureUnpinned(ctx context.Context, f *fleet, r *result) error {
+	if err := wait(ctx, b.warmUp); err != nil {
+		return err
+	}
+	if err := r.measureRounds(ctx, f, b.window); err != nil {
 		return err
 	}
 	if r.prices == 0 {
@@ -95,10 +83,8 @@ func (b *bench) measureUnpinned(ctx context.Context, l load, r *result) error {
 	return nil
 }
 
-func priceRows(pairs int, floor time.Duration, results []*result, withNew map[*result]*result) []row {
-	cpu := func(r *result) float64 { return milliseconds(r.cpu) / float64(r.prices) }
-	cpuNew := func(r *result) float64 { return cpu(withNew[r]) }
-	ageRatio := func(r *result) float64 { return cpu(r) / cpuNew(r) }
+func priceRows(pairs int, floor time.Duration, results []*result) []row {
+	cpu := (*result).cpuPerPrice
 	floors := func(r *result) float64 { return cpu(r) * float64(pairs) / milliseconds(floor) }
 	kilobytes := func(r *result) float64 { return float64(r.bytes) / 1000 / float64(r.prices) }
 	segments := func(r *result) float64 { return float64(r.segments) / float64(r.prices) }
@@ -110,8 +96,6 @@ func priceRows(pairs int, floor time.Duration, results []*result, withNew map[*r
 	return []row{
 		{size + inFloors, "%.2f", each(results, floors), goals.floors},
 		{size + "CPU per price (ms)", "%.3g", each(results, cpu), goal{}},
-		{size + "CPU per price with new journals (ms)", "%.3g", each(results, cpuNew), goal{}},
-		{size + "CPU relative to new journals", "%.2f", each(results, ageRatio), atMost(maxAgeRatio)},
 		{size + "traffic per price (KB)", "%.3g", each(results, kilobytes), goals.kilobytes},
 		{size + "TCP segments per price", "%.3g", each(results, segments), goal{}},
 		{size + "time to quorum, p50 (ms)", "%.0f", each(results, p50), goals.toQuorum},

@@ -22,7 +22,7 @@ func TestEachMeasurementProducesFigures(t *testing.T) {
 		t.Fatal(err)
 	}
 	var cases sync.WaitGroup
-	for _, name := range []string{"price", "idle", "overload"} {
+	for _, name := range []string{"price", "steady", "idle", "overload"} {
 		cases.Go(func() {
 			measure := b.measurers()[name]
 			rows, err := measure(t.Context())

@@ -27,6 +27,9 @@ type result struct {
 // cpuPerSecond returns the members' CPU usage in milliseconds per second.
 func (r *result) cpuPerSecond() float64 { return milliseconds(r.cpu) / r.elapsed.Seconds() }
 
+// cpuPerPrice returns the members' CPU time per signed price, in milliseconds.
+func (r *result) cpuPerPrice() float64 { return milliseconds(r.cpu) / float64(r.prices) }
+
 // measureCPU waits for the duration, and adds the CPU time that the members used meanwhile.
 func (r *result) measureCPU(ctx context.Context, f *fleet, duration time.Duration) error {
 	began := time.Now()
