@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -35,7 +34,7 @@ func withJournals(t *testing.T, history int, measure func(n *simulation.Network)
 		n.Settings.Archive = time.Duration(history) * journalUnit
 		err := n.Settings.ReadFeeds(feeds)
 		n.SetPairs(4)
-		roster := strings.Join([]string{fmt.Sprint(n.Nodes[0].Signer()), fmt.Sprint(n.Nodes[1].Signer()), "quorum=2"}, "\n")
+		roster := fmt.Sprintf("%s\n%s\nquorum=2\n", n.Nodes[0].Signer(), n.Nodes[1].Signer())
 		n.SetRoster(roster)
 		for _, member := range n.Nodes {
 			member.CopyRoster(roster)

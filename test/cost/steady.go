@@ -43,14 +43,14 @@ func (b *bench) measureSteady(ctx context.Context) (rows []row, err error) {
 func (b *bench) runSideBySide(ctx context.Context, pairs int, results []*journals) error {
 	group, ctx := errgroup.WithContext(ctx)
 	started := make(chan struct{}, 2*len(b.versions))
-	allStarted := func() (bool, error) { return len(started) == cap(started), nil }
 	for i, v := range b.versions {
 		for r, history := range map[*result]time.Duration{&results[i].fresh: 0, &results[i].full: b.history} {
 			l := load{program: v.program, networks: 1, pairs: pairs, interval: time.Second, history: history}
 			group.Go(func() error {
 				return runFleet(ctx, l, func(ctx context.Context, f *fleet) error {
 					started <- struct{}{}
-					if err := await(ctx, "the other networks", allStarted); err != nil {
+					err := await(ctx, "the other networks", func() (bool, error) { return len(started) == cap(started), nil })
+					if err != nil {
 						return err
 					}
 					return b.measureUnpinned(ctx, f, r)
