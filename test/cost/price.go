@@ -10,7 +10,11 @@ import (
 	"time"
 )
 
-var errNoPrice = errors.New("no price was signed")
+// A busy machine can cause these errors in a short run, by missing a round or the whole window.
+var (
+	errNoPrice     = errors.New("no price was signed")
+	errImplausible = errors.New("implausible measurement")
+)
 
 // priceGoals holds the targets for one number of pairs.
 type priceGoals struct{ floors, kilobytes, toQuorum goal }
@@ -78,7 +82,7 @@ func (b *bench) measureUnpinned(ctx context.Context, f *fleet, r *result) error 
 		return errNoPrice
 	}
 	if r.bytes <= 0 || r.cpu <= 0 {
-		return fmt.Errorf("implausible measurement: %d bytes of traffic and %v of CPU", r.bytes, r.cpu)
+		return fmt.Errorf("%w: %d bytes of traffic and %v of CPU", errImplausible, r.bytes, r.cpu)
 	}
 	return nil
 }

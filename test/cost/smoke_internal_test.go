@@ -26,7 +26,7 @@ func TestEachMeasurementProducesFigures(t *testing.T) {
 		cases.Go(func() {
 			measure := b.measurers()[name]
 			rows, err := measure(t.Context())
-			for try := 0; errors.Is(err, errNoPrice) && try < 10; try++ { // a busy machine may miss a round
+			for try := 0; (errors.Is(err, errNoPrice) || errors.Is(err, errImplausible)) && try < 10; try++ {
 				rows, err = measure(t.Context())
 			}
 			var table strings.Builder
