@@ -10,7 +10,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/dashboard"
@@ -22,9 +21,9 @@ import (
 // sign or store prices.
 type Bootstrap struct {
 	identity
-	link   *link
-	disk   *diskProbe
-	opened *closer
+	link    *link
+	monitor *monitor
+	opened  *closer
 
 	// The health checks and the status page read from the whole node, so they are created last.
 	*health.Board
@@ -40,29 +39,17 @@ func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 	if err != nil {
 		return nil, errors.Join(err, opened.closeAll())
 	}
-	// A bootstrap node receives no status heartbeats, so with a roster it would report every member as offline.
-	withoutRoster := members.New(consensus.Policy{Network: cfg.Network}, self.Address())
-	link, err := joinNetwork(self, parts, withoutRoster, opened, gossip.Config{})
+	link, err := joinNetwork(self, parts, opened, gossip.Config{})
 	if err != nil {
 		return nil, errors.Join(err, opened.closeAll())
 	}
-	b := &Bootstrap{identity: self, link: link, disk: newDiskProbe(self.cfg), opened: opened}
-	b.Board = newBoard(self, b.snapshot, parts.Metrics)
+	// A bootstrap node receives no status heartbeats, so with a roster it would report every member as offline.
+	withoutRoster := members.New(consensus.Policy{Network: cfg.Network}, self.Address())
+	monitor := &monitor{identity: self, link: link, members: withoutRoster}
+	b := &Bootstrap{identity: self, link: link, monitor: monitor, opened: opened}
+	b.Board = monitor.startChecks(func(s *health.Snapshot) { s.Peers = len(link.network.Peers()) }, parts.Metrics)
 	b.page = dashboard.NewBootstrap(b, parts.Version, b.describe)
 	return b, nil
-}
-
-// snapshot collects the state that the health checks need.
-func (b *Bootstrap) snapshot() health.Snapshot {
-	return health.Snapshot{
-		Now:       b.now(),
-		Policy:    b.policy,
-		Self:      b.Address(),
-		Peers:     len(b.link.network.Peers()),
-		Network:   b.link.survey(),
-		RosterErr: b.rosterErr(),
-		Machine:   b.disk.lastResult(),
-	}
 }
 
 // describe returns the paragraphs of the status page.
@@ -77,21 +64,12 @@ func (b *Bootstrap) describe() []string {
 // Run runs the bootstrap node until ctx is canceled, then closes it.
 func (b *Bootstrap) Run(ctx context.Context) error {
 	var running sync.WaitGroup
-	running.Go(func() { b.disk.Run(ctx) })
-	running.Go(func() { logReadiness(ctx, b.Board, b.log) })
+	running.Go(func() { b.monitor.Run(ctx) })
 	running.Go(func() { b.watchRoster(ctx, b.link.network.Search) })
-	running.Go(func() { b.logProblems(ctx) })
 	err := b.link.network.Run(ctx)
 	running.Wait()
 	b.log.Info("bootstrap node stopped")
 	return errors.Join(err, b.opened.closeAll())
-}
-
-func (b *Bootstrap) logProblems(ctx context.Context) {
-	problems := problemLog{log: b.log}
-	for global.Wait(ctx, b.link.members.Interval()) {
-		problems.logChanges(b.link.survey().Problems)
-	}
 }
 
 // Host returns the node's libp2p host.

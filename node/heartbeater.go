@@ -15,7 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// heartbeater publishes this node's status heartbeats and logs network problems.
+// heartbeater publishes this node's status heartbeats.
 type heartbeater struct {
 	identity
 	started  time.Time
@@ -81,7 +81,6 @@ func sharedSettings(cfg config.Config) map[string]string {
 
 // Run sends status heartbeats until ctx is canceled.
 func (h *heartbeater) Run(ctx context.Context) {
-	problems := problemLog{log: h.log}
 	h.send(ctx)
 	due := time.NewTimer(secondHeartbeat)
 	defer due.Stop()
@@ -101,8 +100,6 @@ func (h *heartbeater) Run(ctx context.Context) {
 			due.Reset(heartbeatPause(&h.policy, h.members.Interval()))
 		}
 		h.send(ctx)
-		network, _ := h.link.diagnose()
-		problems.logChanges(network.Problems)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -121,7 +120,7 @@ func TestKeeperAnnouncesFetchedCertificateAfterTimeout(t *testing.T) {
 	})
 }
 
-// The free space probe reports a disk that hangs, doesn't pile up calls, and doesn't delay shutdown.
+// The free space probe reports a disk that hangs, and doesn't pile up calls.
 func TestDiskProbeReportsHangWithoutBlocking(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -134,8 +133,8 @@ func TestDiskProbeReportsHangWithoutBlocking(t *testing.T) {
 		}}
 		probe.last.Store(new(health.Machine))
 		ctx, cancel := context.WithCancel(t.Context())
-		var running sync.WaitGroup
-		running.Go(func() { probe.Run(ctx) })
+		defer cancel()
+		probe.start(ctx)
 		<-time.After(time.Hour)
 		if probe.lastResult().FreeErr == nil || calls.Load() != 1 {
 			t.Errorf("got %+v after %d calls, want an error after 1 call", probe.lastResult(), calls.Load())
@@ -145,8 +144,6 @@ func TestDiskProbeReportsHangWithoutBlocking(t *testing.T) {
 		if got := probe.lastResult(); got.Free != 7 || got.FreeErr != nil {
 			t.Errorf("got %+v after the disk responded, want Free = 7 and no error", got)
 		}
-		cancel()
-		running.Wait()
 	})
 }
 

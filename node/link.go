@@ -14,23 +14,15 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/gossip"
-	"github.com/gossip-price/gossip-price/node/internal/agreement"
-	"github.com/gossip-price/gossip-price/node/internal/margin"
-	"github.com/gossip-price/gossip-price/node/members"
 )
 
 // link is a node's connection to the gossip network. It identifies peers by signer address.
 type link struct {
 	policy    consensus.Policy
-	now       func() time.Time
 	log       *slog.Logger
 	host      *gossip.Host
 	network   *gossip.Network
-	members   *members.Members
-	verdicts  func(now time.Time) [][]agreement.Verdict // nil on a bootstrap node
-	faults    margin.Tracker
 	addresses addressCache
 }
 
@@ -39,9 +31,7 @@ const maxNodes = 1024
 
 // joinNetwork starts the libp2p host, unless parts provides one, and joins the network with role's topics,
 // services and peers.
-func joinNetwork(
-	self identity, parts Parts, heard *members.Members, opened *closer, role gossip.Config,
-) (*link, error) {
+func joinNetwork(self identity, parts Parts, opened *closer, role gossip.Config) (*link, error) {
 	cache, err := lru.New[peer.ID, signing.Address](maxNodes)
 	if err != nil {
 		return nil, fmt.Errorf("create address cache: %w", err)
@@ -66,11 +56,9 @@ func joinNetwork(
 	opened.add(network.Close)
 	return &link{
 		policy:    self.policy,
-		now:       self.now,
 		log:       self.log,
 		host:      host,
 		network:   network,
-		members:   heard,
 		addresses: addresses,
 	}, nil
 }
@@ -162,42 +150,6 @@ func (l *link) connected() (list []signing.Address) {
 		list = append(list, l.addresses.of(id))
 	}
 	return list
-}
-
-// survey returns this node's view of the network, based on status heartbeats, connections and observations.
-func (l *link) survey() members.Network {
-	network, _ := l.diagnose()
-	margin.Summarize(&network)
-	return network
-}
-
-// diagnose is like survey, but omits the safety margin and the members' participation, which is expensive with
-// many pairs. It also returns the pairs for which this node is repeatedly an outlier.
-func (l *link) diagnose() (network members.Network, ownOutliers []price.Pair) {
-	l.members.SetForeign(l.foreignPeers())
-	network = l.members.Network(l.now(), l.connected())
-	if l.verdicts != nil {
-		network.Verdicts = l.verdicts(network.Time.Time)
-		ownOutliers = l.faults.AddProblems(&network)
-	}
-	return network, ownOutliers
-}
-
-// foreignPeers returns the peers with a different protocol version or network name that are worth reporting.
-func (l *link) foreignPeers() (foreign []members.Foreign) {
-	for _, err := range l.network.Foreign() {
-		if l.policy.Open() && err.OtherNetwork() {
-			continue // anyone can connect to an open network, even by mistake
-		}
-		address := l.addresses.of(err.Peer)
-		foreign = append(foreign, members.Foreign{
-			Address:      address,
-			Protocol:     err.Version,
-			OtherNetwork: err.OtherNetwork(),
-			Text:         err.About(l.policy.Members().Names().Label(address)),
-		})
-	}
-	return foreign
 }
 
 // addressCache caches the signer addresses of up to maxNodes peers. Deriving one takes tens of microseconds.

@@ -3,7 +3,8 @@
 //
 // A price flows through four components: the observer fetches it, the signer collects a quorum, the keeper
 // writes the certificate to the journal, and the writer (in internal/writer) stores the row in the database.
-// The syncer fetches missed certificates from peers. Rule numbers refer to docs/internals/protocol.md.
+// The syncer fetches missed certificates from peers, and the monitor surveys the network and runs the health checks.
+// Rule numbers refer to docs/internals/protocol.md.
 package node
 
 import (
@@ -80,7 +81,7 @@ type Node struct {
 	reviewer    *reviewer
 	heartbeater *heartbeater
 	janitor     *janitor
-	disk        *diskProbe
+	monitor     *monitor
 
 	// The health checks and the status page read from the whole node, so they are created last.
 	*health.Board
@@ -97,7 +98,7 @@ func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 		return nil, errors.Join(err, opened.closeAll())
 	}
 	n.excused.Store(uint64(excuseStart(ctx, n.identity, n.journal)))
-	n.Board = newBoard(n.identity, n.snapshot, n.metrics)
+	n.Board = n.monitor.startChecks(n.completeSnapshot, n.metrics)
 	n.page = dashboard.New(n, parts.Version)
 	n.registerCollectors()
 	return n, nil
@@ -138,7 +139,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	exchange := newStatusExchange(self, memory.members)
 
 	// Messages can arrive from this point on.
-	link, err := joinNetwork(self, parts, memory.members, opened, gossip.Config{
+	link, err := joinNetwork(self, parts, opened, gossip.Config{
 		Known:  append(known, parts.Peers...),
 		Static: parts.Peers != nil,
 		Topics: append(roundTopics(self, memory), heartbeatTopic(self, memory.members)),
@@ -147,7 +148,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	if err != nil {
 		return nil, err
 	}
-	link.verdicts = func(now time.Time) [][]agreement.Verdict {
+	verdicts := func(now time.Time) [][]agreement.Verdict {
 		return memory.history.Verdicts(memory.engine.Attempts(), now)
 	}
 	syncer := newSyncer(self, memory, link, stores.journal, keeper)
@@ -170,7 +171,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		reviewer:    newReviewer(self, memory, stores.journal, keeper, syncer),
 		heartbeater: newHeartbeater(self, memory, link, writer, exchange, parts.Version),
 		janitor:     newJanitor(self, stores, link),
-		disk:        newDiskProbe(self.cfg),
+		monitor:     &monitor{identity: self, link: link, members: memory.members, verdicts: verdicts},
 	}, nil
 }
 
@@ -188,9 +189,8 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() { n.watchRoster(ctx, n.applyRoster) })
 	running.Go(func() { n.heartbeater.Run(ctx) })
 	running.Go(func() { n.janitor.Run(ctx) })
-	running.Go(func() { n.disk.Run(ctx) })
+	running.Go(func() { n.monitor.Run(ctx) })
 	running.Go(func() { n.confirmStart(ctx) })
-	running.Go(func() { logReadiness(ctx, n.Board, n.log) })
 	err := n.link.network.Run(ctx)
 	running.Wait()
 	return errors.Join(err, n.shutDown(context.WithoutCancel(ctx)))

@@ -64,7 +64,7 @@ func (n *Node) MadeUp(pair price.Pair) bool { return n.lastFetch.isSynthetic(pai
 func (n *Node) Series() *store.Series { return n.series }
 
 // Network returns the node's view of its network.
-func (n *Node) Network() members.Network { return n.link.survey() }
+func (n *Node) Network() members.Network { return n.monitor.network(0) }
 
 // Latest returns a pair's current price from memory. An empty pair means the alphabetically first pair in
 // GP_PAIRS. Errors wrap api.ErrNotFound, and come with a result in which only Halted is set.

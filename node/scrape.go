@@ -210,7 +210,7 @@ func oneIf(condition bool) float64 {
 }
 
 func (n *Node) readMembers(s scrape) {
-	network := n.link.survey()
+	network := n.monitor.network(shareTime)
 	var offset float64
 	if network.Clock.Offset != nil {
 		offset = float64(*network.Clock.Offset) / 1000 // from milliseconds

@@ -2,17 +2,13 @@ package node
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/members"
@@ -54,18 +50,7 @@ func TestReadinessChangesAreLoggedOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		var full atomic.Bool
-		board := health.NewBoard(func() health.Snapshot {
-			s := health.Snapshot{Now: time.Now(), Policy: consensus.Policy{Interval: time.Minute, Quorum: 1}}
-			s.Network.Members = []members.Member{{Alive: true}}
-			if full.Load() {
-				s.Journal = errors.New("disk full")
-			}
-			return s
-		}, time.Now, false)
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		go logReadiness(ctx, board, slog.New(slog.NewTextHandler(&log, nil)))
+		readiness := readinessLog{log: slog.New(slog.NewTextHandler(&log, nil)), lastReady: time.Now()}
 		for _, step := range []struct {
 			full   bool
 			lasts  time.Duration
@@ -77,9 +62,14 @@ func TestReadinessChangesAreLoggedOnce(t *testing.T) {
 			{true, time.Hour, `msg="node not ready" check=journal detail="can't write to the journal: disk full"`},
 			{false, time.Hour, `msg="node ready"`},
 		} {
-			full.Store(step.full)
-			<-time.After(step.lasts)
-			synctest.Wait()
+			var failing []health.Check
+			if step.full {
+				failing = append(failing, health.New("journal", health.Failing, "can't write to the journal: disk full"))
+			}
+			for range step.lasts / health.Period {
+				<-time.After(health.Period)
+				readiness.logChanges(failing)
+			}
 			if got := log.String(); !strings.Contains(got, step.logged) || strings.Count(got, "\n") != min(1, len(step.logged)) {
 				t.Errorf("disk full = %t for %s: logged %q, want only %q", step.full, step.lasts, got, step.logged)
 			}

@@ -1,0 +1,58 @@
+package node
+
+import (
+	"errors"
+	"math/bits"
+
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/margin"
+	"github.com/gossip-price/gossip-price/node/internal/remotekey"
+	"github.com/gossip-price/gossip-price/node/internal/writer"
+)
+
+// completeSnapshot adds what only a gossip node has to the state that the health checks need. It doesn't block on
+// disk or network I/O.
+func (n *Node) completeSnapshot(s *health.Snapshot) {
+	s.Flush = n.cfg.FlushInterval
+	s.Peers = len(n.link.topicPeers())
+	s.Excused = n.excusedRound()
+	s.Explain = func(pair price.Pair) string { return margin.Explain(&s.Network, pair) }
+	s.LastRounds, s.Halts = n.history.LastRounds(), n.history.Halts()
+	s.Own = n.history.Own()
+	s.Source, s.Sources = n.lastFetch.result(), n.history.Sources()
+	s.Journal = n.keeper.err()
+	s.Machine.Excess, s.Machine.Missing = n.janitor.privilegeProblems()
+	s.Speed = health.Speed(n.gauge.Reading())
+	s.Signer = signerHealth(remotekey.StateOf(n.key))
+
+	writing := n.writer.State()
+	s.Backlog, s.FalseRows, s.Unreadable = n.backlog(writing), writing.False, writing.Unreadable
+	if errors.Is(writing.Err, store.ErrJournal) {
+		s.Outbox = writing.Err
+	} else {
+		s.Store = writing.Err
+	}
+}
+
+func signerHealth(state remotekey.State) health.Signer {
+	signer := health.Signer{Location: state.Location, Failures: bits.OnesCount16(state.Failed), Latency: state.Latency}
+	if state.Failed&0b11 == 0b11 { // a single failure must not make the node unready
+		signer.Err = state.Err
+	}
+	return signer
+}
+
+func (n *Node) backlog(writing writer.State) health.Backlog {
+	backlog := health.Backlog{
+		Waiting: writing.Backlog.Waiting,
+		Stored:  writing.Stored,
+		Refused: writing.Backlog.Refused,
+		Reason:  writing.Backlog.Reason,
+	}
+	if backlog.Waiting > 0 {
+		backlog.Due = writing.Backlog.Since.Add(n.cfg.SettlePeriod)
+	}
+	return backlog
+}
