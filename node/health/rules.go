@@ -151,7 +151,7 @@ func examineRules() []Rule {
 	}, {
 		Name:    "node",
 		Worst:   Failing,
-		Meaning: "The running node is failing its own health checks.",
+		Meaning: "The running node's own health checks report a problem.",
 		Remedy:  "Run 'gossip-price status' for details.",
 	}, {
 		Name:    "data_folder",

@@ -58,9 +58,8 @@ func Examine(ctx context.Context, cfg config.Config, now func() time.Time) []hea
 		keyErr:   keyErr,
 		running:  queryRunningNode(ctx, cfg, key.Address()),
 	}
-	steps := []step{
-		e.checkSettings, e.checkKey, e.checkSecretFiles, e.checkRunningNode, e.checkFiles, e.checkNetwork,
-	}
+	steps := []step{e.checkSettings, e.checkKey, e.checkSecretFiles, e.checkFiles, e.checkNetwork}
+	const nodePosition = 3 // the node check follows the settings and secrets, but needs all other results
 	if !cfg.Bootstrap {
 		steps = append(steps, e.checkClock, e.checkSources, e.checkStore)
 	}
@@ -74,6 +73,7 @@ func Examine(ctx context.Context, cfg config.Config, now func() time.Time) []hea
 		})
 	}
 	all.Wait()
+	results = slices.Insert(results, nodePosition, e.checkRunningNode(slices.Concat(results...)))
 	checks := slices.Concat(results...)
 	return append(checks, e.untried(checks)...)
 }
@@ -210,18 +210,24 @@ func (e *examination) checkKey(context.Context) []health.Check {
 	return passed("key", "address %s, peer ID %s, from %s", e.key.Address(), id, path)
 }
 
-func (e *examination) checkRunningNode(context.Context) []health.Check {
-	if e.running == nil {
-		return passed("node", "no node is running with these settings")
-	}
-	var failing []string
-	for i := range e.running {
-		if c := &e.running[i]; c.State == health.Failing {
+// checkRunningNode passes on the running node's failures, or else its warnings that aren't among found.
+func (e *examination) checkRunningNode(found []health.Check) []health.Check {
+	var failing, warnings []string
+	for _, c := range e.running {
+		isKnown := slices.ContainsFunc(found, func(f health.Check) bool { return f.Name == c.Name && f.State != health.OK })
+		if c.State == health.Failing {
 			failing = append(failing, c.Name+": "+c.Detail)
+		} else if c.State == health.Warning && !isKnown {
+			warnings = append(warnings, c.Name+": "+c.Detail)
 		}
 	}
-	if len(failing) > 0 {
+	switch {
+	case e.running == nil:
+		return passed("node", "no node is running with these settings")
+	case len(failing) > 0:
 		return failed("node", fmt.Errorf("the running node is not ready: %s", strings.Join(failing, "; ")))
+	case len(warnings) > 0:
+		return warned("node", "the running node is ready, but warns: %s", strings.Join(warnings, "; "))
 	}
 	return passed("node", "the node is running and ready")
 }

@@ -516,3 +516,30 @@ func TestCustomSourceRemedyMatchesItsResponse(t *testing.T) {
 		}
 	}
 }
+
+// A running node that is ready may still have lost a pair. A warning that doctor finds by itself is not repeated.
+func TestDoctorPassesOnWarningsOfRunningNode(t *testing.T) {
+	t.Parallel()
+	const (
+		stopped = `{"name":"quorum_reached","state":"warning","detail":"no quorum for 1 of 2 pairs (ACME-USD)"}`
+		known   = `{"name":"open_network","state":"warning","detail":"GP_SIGNERS is unset"}`
+	)
+	for checks, want := range map[string]health.Check{
+		known: {State: health.OK, Detail: "the node is running and ready"},
+		known + "," + stopped: {
+			State:  warning,
+			Detail: "the running node is ready, but warns: quorum_reached: no quorum for 1 of 2 pairs (ACME-USD)",
+		},
+	} {
+		cfg := validConfig(t)
+		cfg.Signers = nil
+		response := `{"self":"` + cfg.PrivateKey.Address().String() + `","checks":[` + checks + `]}`
+		cfg.APIAddr = strings.TrimPrefix(serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = w.Write([]byte(response))
+		})), "http://")
+		if got := run(t, cfg)["node"]; got.State != want.State || got.Detail != want.Detail {
+			t.Errorf("the node reports %s: got %+v, want %+v", checks, got, want)
+		}
+	}
+}
