@@ -612,3 +612,19 @@ func TestClockCheckDoesNotCallOnlineMembersOffline(t *testing.T) {
 		t.Errorf("got %q, want it to say %q, and neither online nor offline", got, want)
 	}
 }
+
+// The config command prints only the path of the feeds file, which is the same on all nodes.
+func TestRemedyForDifferentSettingsCoversFeedsFile(t *testing.T) {
+	t.Parallel()
+	const pairs, feeds = "GP_PAIRS is A-USD (B-USD on this node)", "GP_SHAREDFEEDS is version 1 (version 2 on this node)"
+	for _, differs := range [][]string{{pairs}, {feeds}, {pairs, feeds}} {
+		s := healthySnapshot()
+		problem(members.Settings, 0, 1)(&s)
+		s.Network.Problems[0].Text = "beta has different settings: " + strings.Join(differs, "; ")
+		got := health.Judge("settings_agree", s)
+		isFeeds := slices.Contains(differs, feeds)
+		if strings.Contains(got.Remedy, "feeds file") != isFeeds || strings.Contains(got.Remedy, "config") == isFeeds {
+			t.Errorf("%q: got remedy %q, want the feeds file instead of the config command = %t", differs, got.Remedy, isFeeds)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -19,7 +20,7 @@ func networkRules() []Rule {
 	return []Rule{{
 		Name:        "settings_agree",
 		Worst:       Warning,
-		evaluate:    checkProblems(members.Settings),
+		evaluate:    checkSettingsAgree,
 		onBootstrap: true,
 		Meaning:     "Nodes with different settings may not sign or store the same prices.",
 		Remedy:      "Use the same values on all nodes. 'gossip-price config' prints a node's settings.",
@@ -62,6 +63,16 @@ func checkProblems(kinds ...members.Kind) func(*Snapshot) result {
 	return func(s *Snapshot) result {
 		return warnAbout(s, func(p *members.Problem) bool { return slices.Contains(kinds, p.Kind) })
 	}
+}
+
+// checkSettingsAgree has its own advice for a shared feeds file, of which the config command prints only the path.
+func checkSettingsAgree(s *Snapshot) result {
+	v := checkProblems(members.Settings)(s)
+	if strings.Contains(v.detail, "GP_SHAREDFEEDS") {
+		return v.withAdvice("The nodes started with different feeds files, so their prices may disagree.",
+			"Have every member accept the latest feeds file and settings with 'org join', and then restart its node.")
+	}
+	return v
 }
 
 // checkVersions warns about a protocol mismatch immediately, and about a version mismatch after upgradeTime.
@@ -133,7 +144,7 @@ func checkRoster(s *Snapshot) result {
 }
 
 // unlessInGrace suppresses a check during the roster grace period, so that a roster change raises at most one
-// warning.
+// alert.
 func unlessInGrace(check func(*Snapshot) result) func(*Snapshot) result {
 	return func(s *Snapshot) result {
 		v := check(s)

@@ -1,7 +1,7 @@
 package health_test
 
 import (
-	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -69,33 +69,39 @@ func TestRosterGraceIsNotRenewed(t *testing.T) {
 	}
 }
 
-// A node with an outdated roster and its own database stores nothing. That must not raise a second alert, either
-// during the grace period or right after the node gets the new file.
-func TestRosterGraceSuppressesBacklogAlert(t *testing.T) {
+// A node with an outdated roster and its own database stores nothing. It says so at once, but stays ready during the
+// grace period and right after it gets the new file.
+func TestBacklogOfOutvotedNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := healthySnapshot()
-		s.Backlog = health.Backlog{Waiting: 1, Due: now(), Stored: now()}
-		board := health.NewBoard(func() health.Snapshot { return s }, now, false)
-		alerts := func(c health.Check) bool { return c.Name == "backlog" && c.State != health.OK }
+		n := newNode()
+		n.Backlog = health.Backlog{Waiting: 1, Due: time.Now(), Stored: time.Now()}
 		for i, phase := range []struct {
-			length          time.Duration
-			outvoted, alert bool
+			length   time.Duration
+			outvoted bool
+			want     health.State
 		}{
-			{30 * time.Minute, true, false},
-			{s.Flush, false, false},
-			{30 * time.Minute, false, true},
-			{90 * time.Minute, true, true},
+			{10 * time.Second, true, health.Warning},
+			{30 * time.Minute, true, health.Warning},
+			{n.Flush, false, health.OK},
+			{30 * time.Minute, false, health.Failing},
+			{90 * time.Minute, true, health.Failing},
 		} {
-			s.Network.Roster.Outvoted = phase.outvoted
-			for range phase.length / health.Period {
-				<-time.After(health.Period)
-				s.Now = s.Now.Add(health.Period)
-				board.Look()
-			}
-			if got := slices.ContainsFunc(board.Checks(), alerts); got != phase.alert {
-				t.Errorf("phase %d: backlog alert = %t, want %t", i, got, phase.alert)
+			n.Network.Roster.Outvoted = phase.outvoted
+			got := n.watch(phase.length, "backlog")
+			if got.State != phase.want || strings.Contains(got.Remedy, "roster file") != phase.outvoted {
+				t.Errorf("phase %d: got %+v, want %s, with the roster as the remedy = %t", i, got, phase.want, phase.outvoted)
 			}
 		}
 	})
+}
+
+// An outvoted node may have nothing pending, because it rejects the prices that the new members signed.
+func TestOutvotedNodeWithoutPendingPricesWarns(t *testing.T) {
+	t.Parallel()
+	s := healthySnapshot()
+	s.Network.Roster.Outvoted, s.Backlog = true, health.Backlog{}
+	if got := health.Judge("backlog", s); got.State != health.Warning || !strings.Contains(got.Detail, "stores no prices") {
+		t.Errorf("got %+v, want a warning that the node stores no prices", got)
+	}
 }

@@ -39,7 +39,7 @@ func storeRules() []Rule {
 	}, {
 		Name:     "backlog",
 		Worst:    Failing,
-		evaluate: unlessInGrace(checkBacklog),
+		evaluate: checkBacklog,
 		Meaning:  "Signed prices are reaching the database late. They stay in the journal until then.",
 		Remedy:   "Check the database's load and locks.",
 	}}
@@ -111,9 +111,24 @@ func checkRows(s *Snapshot) result {
 	return ok("no invalid rows found")
 }
 
-// checkBacklog warns about overdue prices. It fails only if nothing at all is being stored, because a single
-// price that can't be stored must not make the node unready.
+// checkBacklog reports whether this node is storing prices. An outvoted node isn't (rule 9.5), even if none is
+// pending, because it may be rejecting the prices that the new members sign.
 func checkBacklog(s *Snapshot) result {
+	if !s.Network.Roster.Outvoted {
+		return unlessInGrace(checkOverdue)(s)
+	}
+	overdue := checkOverdue(s)
+	v := warning("this node stores no prices while other members have a different roster: %s", overdue.detail)
+	if overdue.state == Failing && !inGrace(s) {
+		v.state = Failing
+	}
+	return v.withAdvice("Its database gets no new prices, unless other members write to it.",
+		"Install the latest roster file on every node. The roster check lists the differences.")
+}
+
+// checkOverdue warns about overdue prices. It fails only if nothing at all is being stored, because a single
+// price that can't be stored must not make the node unready.
+func checkOverdue(s *Snapshot) result {
 	normal := normalDelay(s)
 	overdue := s.Now.Sub(s.Backlog.Due).Round(time.Second)
 	pending := global.Plural(s.Backlog.Waiting, "price") + " pending"
@@ -134,9 +149,6 @@ func checkBacklog(s *Snapshot) result {
 		v.remedy = "Fix the database problem that the store check reports."
 	case checkOutbox(s).state != OK:
 		v.remedy = "Fix the journal problem that the outbox check reports."
-	case s.Network.Roster.Outvoted:
-		v.detail += "; this node doesn't write while other members have a different roster"
-		v.remedy = "Install the latest roster file on every node. The roster check lists the differences."
 	}
 	return v
 }
