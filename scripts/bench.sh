@@ -29,6 +29,45 @@
 #          Parsing cost of each kind of input: at its typical size, at ten times that, and over its limit.
 #        scripts/bench.sh start [FLAG...]
 #          Time from 'go run' of a devnet to its first price, with cold and warm Go caches.
+#
+# The methods behind the figures in docs/internals/benchmarks.md, which need an idle machine:
+#
+# crises  The faults are added to the hour in which a recording's exchanges differ most, or to 48 hours if it is
+#         hourly. The published run took an hour of CPU time. Times must be evenly spaced, in RFC 3339.
+#         Three or four recorded exchanges stand in for the first configured sources. Only the generated crash has
+#         all seven, and USDT conversion. A last trade is held for up to ten minutes. October 2025 includes a futures
+#         contract and a thin book, and one USDC column is derived from BTC prices. A sample that lasts a round or
+#         longer gets one attempt, in which all nodes see the same prices, so gaps in hourly recordings are upper
+#         bounds.
+#         The recordings come from public GitHub repositories. The hourly ones are CryptoDataDownload's. March 2023
+#         is from PrashanthBhaskara/IAQF2026, cl8550-crypto/iaqf_analysis, JonasWooh/IAQF_Temp and nl2992/IAQF_2026,
+#         and October 2025 from aaronwu2017/TheGlory.
+# relay   Four nodes and two relays run in virtual time, on go-ethereum's EVM and mempool. The price falls by 40% and
+#         recovers within 30 minutes. The base fee rises from 5 to 100 gwei, blocks require a tenth of it as a tip,
+#         and one relay is killed at the bottom. A move is a change of 0.5% in the exchanges' median. Its delay lasts
+#         until consumers read a price observed after it, or within 0.5% of one.
+# idle    Four nodes and a bootstrap node run 10-minute rounds, and are measured after six minutes.
+# load    Every row is verified at the end. CPU and memory include the bootstrap node, and exclude Postgres. The two
+#         memory figures describe the first and the last third of the run.
+# cost    The quorum is three, and rounds last a second. Each node has a full journal in memory: 48 hours of generated
+#         certificates. Each one-minute run includes a certificate sync. Traffic is TCP payload. "-only steady" runs
+#         networks with new and full journals at the same time, and compares their CPU time.
+# age     Figures are medians of five runs. The smaller history is 4.8 hours of journal for signing and for a node's
+#         restart, 4 monthly partitions for a backlog of 4,000 prices and for the uncached status page, and 5,000
+#         rows for a mirror's restart.
+# month   One process runs everything, with the default settings and SQLite. The clock skips all but 15 seconds of each
+#         round. The heap grows until each node has buffered 4,096 events for /v1/stream. A journal's size includes
+#         its write-ahead log.
+# table   The rows have 3-second rounds. Times are medians of 50 runs, except for the first read.
+# read    Each row has three signatures, and times are medians of three runs. The command shares the two cores with
+#         Postgres 15 and an HTTP source of its own version. mirror mostly waits for the database's inserts.
+#
+# This script doesn't run the comparison with OCR2. Release 294d75b and libocr 0a5e2f9 were measured alternately, each
+# as four nodes on loopback with three signatures, 1-second rounds, a 1 ms timer slack and no storage. Each figure is
+# the median of three 12-second runs, after a 6-second warm-up. OCR2 ran in its cheapest form, with all prices in one
+# report and no grace period. With 1,000 pairs, it had 32-byte prices: 16-byte ones cut its CPU from 0.0242 to
+# 0.0201 ms and its traffic from 968 to 500 bytes per price, against gossip-price's 0.0482 ms and 472 bytes.
+# gossip-price ran with a new journal, an API and a proof for each price.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
