@@ -13,7 +13,6 @@ import (
 // blocksNotRunByScripts lists the code blocks that none of the scripts runs, each with the reason.
 func blocksNotRunByScripts() map[string]string {
 	return map[string]string{
-		"git clone":             "needs GitHub",
 		"go install":            "follow.sh installs the binary as the deployment guide does",
 		"go test ./...":         "these are the steps of .ci/run",
 		"systemctl enable":      "needs systemd as PID 1; follow.sh runs the node the way the unit does",

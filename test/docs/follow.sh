@@ -37,6 +37,7 @@ prepare() {
   block "$1" "$2" | sed -E "s/2026-11-27([T ])18:34/$(date -u +%F)\\1$(date -u -d '1 minute' +%H:%M)/; s/2026-11-(01|27)/$(date -u -d yesterday +%F)/
     s/--at [+]2h/--at +30s/; s/--interval 10m/--interval 10s/
     s|https://alpha.example|http://127.0.0.1:9001|; s|https://beta.example|http://127.0.0.1:9002|
+    s|https://gamma.example|http://127.0.0.1:9003|
     s/2026-(12-01|11-28)/$(date -u -d tomorrow +%F)/" >/tmp/block
 }
 
@@ -319,8 +320,9 @@ main() {
   grep -q '^First set GP_DATABASEURL' /tmp/output || die "$(cat /tmp/output)"
   GP_DATABASEURL="postgres://postgres:OWNER_PASSWORD@db.example/gossip_price" run_printed
   keys
+  go build -o /dev/null ./cmd/gossip-price # so that the time limit doesn't include compiling
   read_devnet &
-  follow_for 60 'See them:' README.md 'gossip-price devnet'
+  follow_for 60 'See them:' README.md 'go run ./cmd/gossip-price devnet'
   wait $!
   run_printed
   follow_for 25 'safety margin 0  node4 is 5.00% too high' docs/guides/devnet.md 'gossip-price devnet --lie node4'
