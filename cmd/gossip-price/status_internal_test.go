@@ -205,3 +205,92 @@ func TestStatusSaysThatTheNodeHasLeft(t *testing.T) {
 		t.Errorf("want a notice on line 3 that the node left, and \"-\" for its connections:\n%s", screen)
 	}
 }
+
+// A round in progress is the latest one as soon as an attempt has failed. Until then, scripts get the decided round.
+func TestStatusAndWhyShowAStalledRound(t *testing.T) {
+	t.Parallel()
+	responses := nodeResponses(t, health.OK)
+	decided, _ := responses["/v1/rounds/1795804200"].(history.Round)
+	observing := func(pair price.Pair, proposals ...history.Proposal) history.Attempt {
+		prices := []history.ObservedPrice{{Pair: pair, Price: *decided.Prices[1].Price}}
+		return history.Attempt{Observations: []history.Observation{{Prices: prices}}, Proposals: proposals}
+	}
+	certified := observing("BTC-USD", history.Proposal{Certified: true})
+	for name, c := range map[string]struct {
+		attempts []history.Attempt
+		want     string
+	}{
+		"just begun":               {[]history.Attempt{observing("BTC-USD")}, "1795804200"},
+		"other pairs were signed":  {[]history.Attempt{certified, {}}, "1795804200"},
+		"other pairs were not due": {[]history.Attempt{observing("ETH-USD"), {}}, "1795804200"},
+		"no observations":          {[]history.Attempt{{}, {}}, "1795804260"},
+		"no quorum":                {[]history.Attempt{observing("BTC-USD"), {}}, "1795804260"},
+		"one pair keeps failing":   {[]history.Attempt{certified, {}, {}}, "1795804260"},
+	} {
+		responses := nodeResponses(t, health.OK)
+		responses["/v1/rounds"] = api.Rounds{Rounds: []history.Round{{
+			Round: decided.Round + 60, Running: true, Attempts: c.attempts,
+			Prices: []history.Price{{Pair: "BTC-USD", State: history.Open}, {Pair: "ETH-USD", State: history.Quiet}},
+		}, decided}}
+		url := nodeWith(t, responses)
+		for _, command := range []string{"status", "why"} {
+			out := expect(t, 0, "", "", "", command, "--url", url, "--json")
+			if !strings.Contains(out, `"round":`+c.want) || strings.Count(out, "\n") != 1 {
+				t.Errorf("%s, %s: want only round %s, got:\n%s", name, command, c.want, out)
+			}
+		}
+	}
+}
+
+// The members are today's, so they say nothing about an earlier round that got its prices.
+func TestWhyNamesAbsentMembers(t *testing.T) {
+	t.Parallel()
+	responses := nodeResponses(t, health.OK)
+	network, _ := responses["/v1/network"].(members.Network)
+	network.Members[2].Alive = true
+	signed, _ := responses["/v1/rounds/1795804200"].(history.Round)
+	signed.Prices = signed.Prices[1:]
+	responses["/v1/rounds/1795804140"] = signed
+	responses["/v1/rounds"] = api.Rounds{Rounds: []history.Round{signed}}
+	url := nodeWith(t, responses)
+	const absent = "Absent members\n  0x03000000  online now, but no observation in this round\n  0x04000000  offline now\n"
+	expect(t, 0, absent, "", "", "why", "--url", url, "latest")
+	expect(t, 0, absent, "", "", "why", "--url", url, "1795804200")
+	if out := expect(t, 0, "", "", "", "why", "--url", url, "1795804140"); strings.Contains(out, "Absent") {
+		t.Errorf("want no absent members for an earlier round that was signed:\n%s", out)
+	}
+}
+
+// Of many pairs, those without a price come first, and then those with a failing source.
+func TestWhyShowsTheFailingPairsAmongMany(t *testing.T) {
+	t.Parallel()
+	responses := nodeResponses(t, health.OK)
+	round, _ := responses["/v1/rounds/1795804200"].(history.Round)
+	signed := round.Prices[1]
+	round.Prices, round.Sources = nil, nil
+	for i := range 12 {
+		signed.Pair = price.Pair("P" + strconv.Itoa(10+i) + "-USD")
+		round.Prices = append(round.Prices, signed)
+		round.Sources = append(round.Sources, history.PairSources{Pair: signed.Pair, Answers: []history.SourceAnswer{
+			{Source: "coinbase", Price: signed.Price}, {Source: "kraken", Error: price.ErrNoSuchPair.Error()},
+		}})
+	}
+	round.Sources[5].Answers[1].Error = "status 503"
+	round.Prices[11] = history.Price{Pair: "P21-USD", State: history.Missing, Reason: "no quorum"}
+	round.Attempts[0].Observations[0].Prices = []history.ObservedPrice{
+		{Pair: "P10-USD", Price: *signed.Price}, {Pair: "P21-USD", Price: *signed.Price, Far: true},
+	}
+	responses["/v1/rounds/1795804200"] = round
+	out := expect(t, 0, "", "", "", "why", "--url", nodeWith(t, responses), "1795804200")
+	for _, text := range []string{
+		"18:30:00Z P21-USD missing no quorum", "observed 2 prices, P21-USD 3280.25 (outlier)", "sources for P21-USD",
+		"sources for P15-USD coinbase 3280.25 in 0 ms kraken: status 503",
+	} {
+		if !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
+			t.Errorf("want %q in:\n%s", text, out)
+		}
+	}
+	if got := strings.Count(out, "sources for"); got != 2 {
+		t.Errorf("got the sources of %d pairs, want 2:\n%s", got, out)
+	}
+}

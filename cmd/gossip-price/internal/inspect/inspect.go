@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
 )
@@ -22,13 +23,36 @@ func fetchRounds(ctx context.Context, node *api.Client, query url.Values) ([]his
 	return response.Rounds, err
 }
 
-// newestDecided returns the newest round in which every pair has an outcome. If there is no such round, it
-// returns the oldest.
-func newestDecided(rounds []history.Round) *history.Round {
+// latestRound returns the newest round that is decided or stalled, so that a healthy network always shows a
+// result, and a failing one its present state. If there is no such round, it returns the oldest.
+func latestRound(rounds []history.Round) *history.Round {
 	for i := range rounds {
-		if !slices.ContainsFunc(rounds[i].Prices, func(p history.Price) bool { return p.State == history.Open }) {
-			return &rounds[i]
+		if r := &rounds[i]; len(unpriced(r)) == 0 || !r.Running || isStalled(r) {
+			return r
 		}
 	}
 	return &rounds[len(rounds)-1]
+}
+
+// isStalled reports whether a round's last finished attempt failed: it had no observations, or it signed nothing
+// although an open pair was observed. A healthy round can take several attempts too, if a source is rate-limited.
+func isStalled(r *history.Round) bool {
+	if len(r.Attempts) < 2 {
+		return false
+	}
+	finished, open := &r.Attempts[len(r.Attempts)-2], unpriced(r)
+	isOpen := func(p history.ObservedPrice) bool { return slices.Contains(open, p.Pair) }
+	hasOpen := func(o history.Observation) bool { return slices.ContainsFunc(o.Prices, isOpen) }
+	signed := slices.ContainsFunc(finished.Proposals, func(p history.Proposal) bool { return p.Certified })
+	return !signed && (len(finished.Observations) == 0 || slices.ContainsFunc(finished.Observations, hasOpen))
+}
+
+// unpriced returns the pairs that need a price in a round, but have none.
+func unpriced(r *history.Round) (pairs []price.Pair) {
+	for i := range r.Prices {
+		if p := &r.Prices[i]; p.State == history.Open || p.State == history.Missing {
+			pairs = append(pairs, p.Pair)
+		}
+	}
+	return pairs
 }

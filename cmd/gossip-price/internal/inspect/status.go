@@ -32,7 +32,7 @@ type status struct {
 	Ready   bool             `json:"ready"`
 	Checks  []health.Check   `json:"checks"`
 	Network *members.Network `json:"network,omitempty"` // nil for a bootstrap node, as is Round
-	Round   *history.Round   `json:"round,omitempty"`   // see newestDecided
+	Round   *history.Round   `json:"round,omitempty"`   // see latestRound
 }
 
 // StatusCommand returns the status command.
@@ -132,7 +132,7 @@ func fetchStatus(ctx context.Context, node *api.Client) (*status, error) {
 		return nil, err
 	}
 	if len(rounds) > 0 {
-		s.Round = newestDecided(rounds)
+		s.Round = latestRound(rounds)
 	}
 	return s, nil
 }
@@ -172,7 +172,7 @@ func (s *status) String() string {
 	s.writeHealth(&b)
 	if s.Round != nil {
 		fmt.Fprintf(&b, "\nRound %s\n", input.FormatTime(s.Round.RoundTime.Time))
-		writePrices(&b, s.Round.Prices, s.Network.Names)
+		writePrices(&b, s.Round, s.Network.Names)
 	}
 	if s.Network != nil && !s.isMirror() {
 		if margin := s.Network.Margin; margin != nil {
@@ -215,8 +215,14 @@ func (s *status) hasCheck(name string) bool {
 	return slices.ContainsFunc(s.Checks, func(c health.Check) bool { return c.Name == name })
 }
 
-// writePrices writes one line per pair.
-func writePrices(b *strings.Builder, prices []history.Price, names roster.Names) {
+// writePrices writes one line per pair. If not all of them fit, it shows those that are missing a price.
+func writePrices(b *strings.Builder, r *history.Round, names roster.Names) {
+	prices := r.Prices
+	if failed := unpriced(r); len(prices) > maxPairs && len(failed) > 0 {
+		prices = slices.DeleteFunc(slices.Clone(prices), func(p history.Price) bool {
+			return !slices.Contains(failed, p.Pair)
+		})
+	}
 	var lines [][]string
 	for i := range prices[:min(len(prices), maxPairs)] {
 		p := &prices[i]
@@ -230,7 +236,7 @@ func writePrices(b *strings.Builder, prices []history.Price, names roster.Names)
 		lines = append(lines, []string{pair, p.Price.String(), detail})
 	}
 	b.WriteString(cli.Table(lines))
-	if more := len(prices) - maxPairs; more > 0 {
+	if more := len(r.Prices) - len(lines); more > 0 {
 		fmt.Fprintf(b, "  and %d more\n", more)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -32,7 +34,8 @@ a running node. The output shows each member's observation, the proposer, the
 signatures, and the responses from this node's sources.
 
 Select a round by its start time, or a price by a prefix of its ID. The default
-is the latest round in which every pair has an outcome.`,
+is the latest round in which every pair has an outcome, or the current round
+once an attempt has failed.`,
 		Example: `  gossip-price why latest
 
   # A round, by date and time, Unix timestamp or time of day (18:34:00Z)
@@ -66,10 +69,11 @@ is the latest round in which every pair has an outcome.`,
 		if err != nil {
 			return err
 		}
-		var names roster.Names
+		var network members.Network
 		if !*asJSON {
-			names = fetchNames(c.Context(), node)
+			network = fetchNetwork(c.Context(), node)
 		}
+		isLatest := round == "" && !query.Has("id")
 		for i := range rounds {
 			if pair != "" && len(rounds[i].Prices) == 0 {
 				return fmt.Errorf("pair %s is not in the node's GP_PAIRS", pair)
@@ -77,7 +81,7 @@ is the latest round in which every pair has an outcome.`,
 			if *asJSON {
 				err = json.NewEncoder(env.Stdout).Encode(&rounds[i])
 			} else {
-				_, err = io.WriteString(env.Stdout, explain(&rounds[i], names))
+				_, err = io.WriteString(env.Stdout, explain(&rounds[i], &network, isLatest))
 			}
 			if err != nil {
 				return fmt.Errorf("write round: %w", err)
@@ -88,8 +92,7 @@ is the latest round in which every pair has an outcome.`,
 	return c
 }
 
-// selectRounds fetches the requested rounds. With neither a round nor an ID, it returns the newest decided
-// round.
+// selectRounds fetches the requested rounds. With neither a round nor an ID, it returns the latest round.
 func selectRounds(ctx context.Context, node *api.Client, round string, query url.Values) ([]history.Round, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -110,62 +113,109 @@ func selectRounds(ctx context.Context, node *api.Client, round string, query url
 	case query.Has("id"):
 		return rounds, nil
 	}
-	return []history.Round{*newestDecided(rounds)}, nil
+	return []history.Round{*latestRound(rounds)}, nil
 }
 
-// fetchNames returns the members' names, or nil if the node doesn't provide them.
-func fetchNames(ctx context.Context, node *api.Client) roster.Names {
+// fetchNetwork returns the node's view of its members, which is empty if the node doesn't provide it.
+func fetchNetwork(ctx context.Context, node *api.Client) members.Network {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var network members.Network
 	_ = node.Get(ctx, "/v1/network", nil, &network) // a round can be explained with addresses alone
-	return network.Names
+	return network
 }
 
 // maxDetailedPairs is the largest number of pairs for which individual observations are shown.
 const maxDetailedPairs = 3
 
-// explain formats a round: its prices, its attempts, and the responses from this node's sources.
-func explain(r *history.Round, names roster.Names) string {
+// explain formats a round: its prices, its attempts, the absent members, and the responses from this node's sources.
+func explain(r *history.Round, network *members.Network, isLatest bool) string {
 	var b strings.Builder
 	running := ""
 	if r.Running {
 		running = " (in progress)"
 	}
 	fmt.Fprintf(&b, "Round %d, %s%s\n", r.Round, input.FormatTime(r.RoundTime.Time), running)
-	writePrices(&b, r.Prices, names)
+	writePrices(&b, r, network.Names)
+	detailed := detailedPairs(r)
 	for i := range r.Attempts {
-		explainAttempt(&b, r, &r.Attempts[i], names)
+		explainAttempt(&b, r, &r.Attempts[i], detailed, network.Names)
 	}
-	if len(r.Prices) <= maxDetailedPairs {
-		for _, p := range r.Sources {
+	// An earlier round that was signed may have had other members, and the journal keeps only some observations.
+	if isLatest || len(unpriced(r)) > 0 {
+		writeAbsent(&b, r, network)
+	}
+	for _, p := range r.Sources {
+		if slices.Contains(detailed, p.Pair) || len(r.Prices) <= maxDetailedPairs { // the latter includes legs
 			fmt.Fprintf(&b, "\nThis node's sources for %s\n  %s\n", p.Pair, p.Join("\n  "))
 		}
 	}
 	if len(r.Prices) > maxDetailedPairs {
-		b.WriteString("\nUse --pair PAIR to see each member's observation.\n")
+		b.WriteString("\nUse --pair PAIR to see any pair's observations and sources.\n")
 	}
 	return b.String()
 }
 
-func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt, names roster.Names) {
+// detailedPairs selects which of many pairs to show in full: those without a price, then those with a failing source.
+func detailedPairs(r *history.Round) []price.Pair {
+	isFailing := func(a history.SourceAnswer) bool {
+		matches := func(err error) bool { return strings.Contains(a.Error, err.Error()) }
+		harmless := []error{price.ErrNoSuchPair, price.ErrNotAsked, price.ErrHalted}
+		return a.Error != "" && !slices.ContainsFunc(harmless, matches)
+	}
+	pairs := unpriced(r)
+	for _, p := range r.Sources {
+		if slices.ContainsFunc(p.Answers, isFailing) && !slices.Contains(pairs, p.Pair) {
+			pairs = append(pairs, p.Pair)
+		}
+	}
+	return pairs[:min(len(pairs), maxDetailedPairs)]
+}
+
+// writeAbsent lists the current members that are offline, or from which the round has no observation.
+func writeAbsent(b *strings.Builder, r *history.Round, network *members.Network) {
+	observed := map[signing.Address]bool{}
+	for i := range r.Attempts {
+		for _, o := range r.Attempts[i].Observations {
+			observed[o.Observer] = true
+		}
+	}
+	var lines [][]string
+	for i := range network.Members {
+		m := &network.Members[i]
+		if label := "  " + network.Names.Label(m.Address); !m.Online() {
+			lines = append(lines, []string{label, "offline now"})
+		} else if !observed[m.Address] && len(network.Members) < maxMembers { // more members take turns observing
+			lines = append(lines, []string{label, "online now, but no observation in this round"})
+		}
+	}
+	if len(lines) > 0 {
+		b.WriteString("\nAbsent members\n" + cli.Table(lines))
+	}
+}
+
+func explainAttempt(
+	b *strings.Builder, r *history.Round, a *history.Attempt, detailed []price.Pair, names roster.Names,
+) {
 	fmt.Fprintf(b, "\nAttempt %d, started %s\n", a.Number, clockTime(a.Start))
 	var lines [][]string
 	for i := range a.Observations {
 		o := &a.Observations[i]
-		observed := []string{global.Plural(len(o.Prices), "price")}
-		if len(r.Prices) <= maxDetailedPairs {
-			observed = nil
-			for _, p := range o.Prices {
-				text := fmt.Sprintf("%s %s", p.Pair, p.Price)
-				if p.Far {
-					text += " (outlier)"
-				}
+		var observed []string
+		if len(r.Prices) > maxDetailedPairs {
+			observed = append(observed, global.Plural(len(o.Prices), "price"))
+		}
+		for _, p := range o.Prices {
+			text := fmt.Sprintf("%s %s", p.Pair, p.Price)
+			if p.Far {
+				text += " (outlier)"
+			}
+			if len(r.Prices) <= maxDetailedPairs || slices.Contains(detailed, p.Pair) {
 				observed = append(observed, text)
 			}
-			if len(observed) == 0 {
-				observed = []string{"no price"}
-			}
+		}
+		if len(observed) == 0 {
+			observed = []string{"no price"}
 		}
 		at := "at " + clockTime(o.ObservedTime)
 		lines = append(lines, []string{"  " + names.Label(o.Observer), "observed", strings.Join(observed, ", "), at})
