@@ -158,6 +158,7 @@ func TestPageIsReadableInEveryState(t *testing.T) {
 		"four": dashboard.New(healthy(t, 4, 1), "v2.0.0"), "many?chart=day": dashboard.New(healthy(t, 31, 100), "v2.0.0"),
 		"sick": dashboard.New(unhealthy(t, 4), "v2.0.0"), "sick31?chart=week": dashboard.New(unhealthy(t, 31), "v2.0.0"),
 		"replay": dashboard.New(replayed, "v2.0.0"), "quiet?chart=hour": dashboard.New(quiet(t), "v2.0.0"), "new": dashboard.New(fresh(t), "v2.0.0"),
+		"no-quorum": dashboard.New(twoOffline(t), "v2.0.0"),
 		"bootstrap": dashboard.NewBootstrap(unhealthy(t, 4), "v2.0.0", func() []string { return []string{"Nodes meet here."} }),
 	} {
 		server := httptest.NewServer(handler)

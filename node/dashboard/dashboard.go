@@ -6,7 +6,7 @@
 // received from other nodes is always escaped.
 //
 // page.go builds the data for the templates in pages/. ranges.go loads chart data, and chart.go draws it.
-// proof.go serves the page about a single price.
+// problems.go groups the health checks by cause. proof.go serves the page about a single price.
 package dashboard
 
 import (

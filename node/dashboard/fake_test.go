@@ -1,7 +1,6 @@
 package dashboard_test
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -33,6 +32,7 @@ type fake struct {
 	latest      map[price.Pair]history.Latest
 	rounds      []history.Round
 	rows        []consensus.Row // newest first
+	unobserved  []price.Pair    // further pairs, sorted, that no member observed
 	recorded    bool
 	isListening bool  // observations may still arrive for the newest round
 	err         error // returned for rounds and rows
@@ -51,10 +51,12 @@ func (f *fake) Network() members.Network {
 	n := f.network
 	n.Members, n.Roster.Quorum = slices.Clone(n.Members), f.policy.Quorum
 	for _, r := range slices.Backward(f.judged(16)) {
-		n.Verdicts = append(n.Verdicts, []agreement.Verdict{*r.Prices[0].Verdict})
+		e := agreement.Evidence{Complete: true}
+		e.Round = r.Round
+		others := agreement.Judge(&f.policy, &e, f.unobserved)
+		n.Verdicts = append(n.Verdicts, append([]agreement.Verdict{*r.Prices[0].Verdict}, others...))
 	}
 	margin.Summarize(&n)
-	n.Margin = cmp.Or(f.network.Margin, n.Margin)
 	return n
 }
 

@@ -92,8 +92,8 @@ func TestMemberTableShowsCurrentVerdict(t *testing.T) {
 	connected.network.Members[0].Alive = false
 	unsigned := withOutlier(t, 4) // outliers show even if the round has no price to compare with
 	unsigned.rounds[0].Prices[0] = history.Price{Pair: "BTC-USD", State: history.Quiet}
-	otherPair := healthy(t, 4, 1)
-	otherPair.network.Margin = &members.Margin{Failures: -1, Pair: "ETH-USD", Text: "only 2 agree on ETH-USD"}
+	otherPair := healthy(t, 4, 3)
+	otherPair.unobserved = otherPair.policy.Pairs[2:]
 	for name, test := range map[string]struct {
 		node *fake
 		want string
@@ -122,12 +122,15 @@ func TestMemberTableShowsCurrentVerdict(t *testing.T) {
 // The checks wait for a fault to persist, but the headline must not contradict the margin below it.
 func TestHeadlineFollowsWeakestPair(t *testing.T) {
 	t.Parallel()
-	otherPair := healthy(t, 4, 1)
-	otherPair.network.Margin = &members.Margin{Failures: -1, Pair: "ETH-USD", Excluded: 2}
+	otherPair := healthy(t, 4, 3)
+	otherPair.unobserved = otherPair.policy.Pairs[2:]
+	severalPairs := healthy(t, 4, 3)
+	severalPairs.unobserved = severalPairs.policy.Pairs[1:]
 	for want, f := range map[string]*fake{
-		"^Healthy":            healthy(t, 4, 1),
-		"^Degraded":           withOutlier(t, 4),
-		"^No quorum.*ETH-USD": otherPair,
+		"^No quorum for 2 of 3 pairs": severalPairs,
+		"^Healthy":                    healthy(t, 4, 1),
+		"^Degraded":                   withOutlier(t, 4),
+		"^No quorum for C02-USD":      otherPair,
 	} {
 		if got := words(between(page(t, f, "/"), `role="status">`, "</b>")); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("got the headline %q, want a match for %q", got, want)

@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -36,7 +35,7 @@ type bootstrapPage struct {
 func newBootstrapPage(n api.Checker, text []string, f frame) *bootstrapPage {
 	f.Title = "gossip-price bootstrap node"
 	f.Time = time.Now().UTC()
-	return &bootstrapPage{frame: f, Health: newChecks(n.Checks(), false, f.Time), Text: text}
+	return &bootstrapPage{frame: f, Health: newChecks(n.Checks(), new(diagnosis), false, f.Time), Text: text}
 }
 
 // unknownPairPage is the data for the "unknown.html" template in frame.html.
@@ -90,8 +89,10 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedDat
 	recorded := n.Recorded()
 	now := network.Time.Time
 	online := countOnline(&network)
-	latest := latestOf(n, v.pair)
-	status := newChecks(n.Checks(), recorded, now).withPrice(&latest, cmp.Or(network.Margin, new(members.Margin)))
+	all := latestPrices(n)
+	latest := all[slices.Index(n.Pairs(), v.pair)]
+	results, causes := n.Checks(), newDiagnosis(&network)
+	status := newChecks(results, causes, recorded, now).withPrices(all, v.pair, causes)
 
 	limit := chartRounds
 	if stored.prices != nil {
@@ -103,6 +104,10 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedDat
 	format := formatOfPage(&latest, listed, shown)
 	current := newPriceView(latest, n.MadeUp(v.pair), format, &policy, now)
 	tables := roundTables{v.pair, format, &network}
+	table := tables.memberTable(rounds)
+	if table.Margin != nil && table.Margin.Failures < 0 && causes.explainsLostQuorum(results) {
+		table.Margin = nil
+	}
 
 	f.Title = title(&current, network.Name, recorded, status.State)
 	f.Time = now
@@ -113,8 +118,8 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedDat
 		Recorded:      recorded,
 		Health:        status,
 		Price:         current,
-		Members:       tables.memberTable(rounds),
-		Pairs:         newPairList(n, stored.pairs, v.pair, format, now),
+		Members:       table,
+		Pairs:         newPairList(n, all, stored.pairs, v.pair, format, now),
 		Periods:       periods,
 		Period:        v.period,
 		Stats:         newRangeStats(shown, v.pair, &policy, format),
@@ -196,67 +201,6 @@ func nodeOf(n *members.Network, a signing.Address) node {
 		label.OfflineStatus = "offline"
 	}
 	return label
-}
-
-// checks is the health summary shown on the page.
-type checks struct {
-	Time     time.Time
-	State    health.State // worst state of any check
-	Headline string
-	Problems []health.Check // failing checks, then warnings
-	Passing  []health.Check
-}
-
-// newChecks groups the checks by their state.
-func newChecks(list []health.Check, recorded bool, now time.Time) checks {
-	summary := checks{Time: now, State: health.OK, Headline: "Healthy"}
-	var failing, warnings []health.Check
-	for _, c := range list {
-		switch {
-		case recorded && c.Name == "live_prices": // already shown as the demo mode banner
-		case c.State == health.Failing:
-			failing = append(failing, c)
-		case c.State == health.Warning:
-			warnings = append(warnings, c)
-		default:
-			summary.Passing = append(summary.Passing, c)
-		}
-	}
-	switch {
-	case len(failing) > 0:
-		summary.State, summary.Headline = health.Failing, "Unhealthy"
-	case len(warnings) > 0:
-		summary.State, summary.Headline = health.Warning, "Degraded"
-	}
-	summary.Problems = slices.Concat(failing, warnings)
-	return summary
-}
-
-// withPrice rewrites the headline to say whether prices are being produced, which is what visitors want to
-// know first. Health checks wait for a fault to persist, so withPrice also looks at the weakest pair's margin.
-func (c checks) withPrice(latest *history.Latest, weakest *members.Margin) checks {
-	storeFailing := slices.ContainsFunc(c.Problems, func(w health.Check) bool {
-		return w.Name == "store" && w.State == health.Failing
-	})
-	isOverdue := (latest.Stale || latest.Price.IsZero()) && !latest.Halted
-	if c.State == health.OK && (isOverdue || weakest.Excluded > 0 || weakest.Failures < 0) {
-		c.State, c.Headline = health.Warning, "Degraded"
-	}
-	switch {
-	case latest.Halted && weakest.Failures >= 0:
-		c.Headline += ". " + string(latest.Pair) + " is halted"
-	case isOverdue && latest.Price.IsZero():
-		c.Headline = "No price yet"
-	case isOverdue:
-		c.Headline = "No new " + string(latest.Pair) + " price for " + formatDuration(time.Duration(latest.Age)*time.Millisecond)
-	case weakest.Failures < 0:
-		c.Headline = "No quorum for " + string(weakest.Pair)
-	case storeFailing:
-		c.Headline = "Prices are being signed but not stored"
-	case c.State != health.OK:
-		c.Headline += ", but prices are still being signed"
-	}
-	return c
 }
 
 // apiPage is the data for api.html.

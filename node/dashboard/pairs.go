@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/history"
 )
 
 const (
@@ -100,7 +101,8 @@ type pairRow struct {
 // newPairList builds the pair list, or returns nil if the node has only one pair. stored is nil if the
 // database is unavailable. The selected pair uses format, so that it matches the rest of the page.
 func newPairList(
-	n api.SeriesNode, stored *storedPairs, selected price.Pair, format priceFormat, now time.Time,
+	n api.SeriesNode, latest []history.Latest, stored *storedPairs, selected price.Pair, format priceFormat,
+	now time.Time,
 ) *pairList {
 	policy := n.Policy()
 	pairs := n.Pairs()
@@ -123,7 +125,7 @@ func newPairList(
 			Pair:   pair,
 			Price:  pairFormat.Price(newest.Price),
 			Stale:  stale && !newest.Price.IsZero(),
-			Halted: latestOf(n, pair).Halted,
+			Halted: latest[i].Halted,
 			MadeUp: n.MadeUp(pair),
 			Change: newChange(ticker.Open.Price, newest.Price),
 			Line:   sparkline(points),

@@ -70,9 +70,13 @@ func describeRule(policy *consensus.Policy, now time.Time) string {
 	return fmt.Sprintf("%s, quorum %d of %d", when, term.Quorum, len(term.Members))
 }
 
-// latestOf returns the latest price of a pair. If there is none yet, only Pair is set.
-func latestOf(n api.Node, pair price.Pair) history.Latest {
-	latest, _ := n.Latest(pair)
-	latest.Pair = pair
+// latestPrices returns the latest price of each of n.Pairs. If a pair has none yet, its Price is zero.
+func latestPrices(n api.SeriesNode) []history.Latest {
+	pairs := n.Pairs()
+	latest := make([]history.Latest, len(pairs))
+	for i, pair := range pairs {
+		latest[i], _ = n.Latest(pair)
+		latest[i].Pair = pair
+	}
 	return latest
 }

@@ -19,6 +19,10 @@ import (
 // shownRounds is the length of the "Recent rounds" list.
 const shownRounds = 10
 
+// unseen is the state of a round that has no price and that the node didn't witness. Only certificates survive a
+// restart, so the node can't tell a halt or an unchanged price from an outage.
+const unseen history.State = "unseen"
+
 // round is one entry in the "Recent rounds" list, limited to the selected pair.
 type round struct {
 	history.Price
@@ -124,6 +128,10 @@ func (t roundTables) traits(r *round) map[string]bool {
 
 func (t roundTables) round(r *history.Round) round {
 	result := priceOf(r, t.pair)
+	if result.State == history.Missing && t.predatesNode(r) {
+		result.State, result.Reason = unseen, "before this node started; no signed price is known"
+		return round{Price: result, Start: r.RoundTime.Time}
+	}
 	attempts := make([]attempt, len(r.Attempts))
 	var flagged []observer
 	for i := range r.Attempts {
@@ -135,6 +143,13 @@ func (t roundTables) round(r *history.Round) round {
 	flagged = slices.CompactFunc(flagged, func(a, b observer) bool { return a.Node == b.Node })
 	shown := round{Price: result, Format: t.format, Start: r.RoundTime.Time, Sources: t.sources(r), Attempts: attempts, Flagged: flagged}
 	return shown
+}
+
+// predatesNode reports whether a round began before this node started, and the node took no part in it.
+func (t roundTables) predatesNode(r *history.Round) bool {
+	return t.sources(r) == nil && slices.ContainsFunc(t.network.Members, func(m members.Member) bool {
+		return m.Address == t.network.Self && r.RoundTime.Before(m.Started.Time)
+	})
 }
 
 // sources returns the responses from this node's sources in a round, or nil.
