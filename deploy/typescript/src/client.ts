@@ -1,4 +1,4 @@
-import { GossipPriceError, fail } from './errors.js'
+import { GossipPriceError, HALTED, fail } from './errors.js'
 import { events, get, isTemporary, readAll, sleep } from './http.js'
 import { isObject, matches, parseJSON, parseTime } from './parse.js'
 import { type AgeOptions, type VerifiedPrice, Verifier, type VerifierOptions, checkRequest } from './verifier.js'
@@ -23,6 +23,7 @@ export interface StreamOptions extends FetchOptions {
 }
 
 const MAX_RETRY_MS = 30_000
+const DIAGNOSIS_MS = 2_000 // short, because the caller of a failed stream is waiting to switch nodes
 
 /** Reads prices from one node, and verifies every price that it returns. */
 export class Client {
@@ -40,10 +41,20 @@ export class Client {
   /** Fetches and verifies a pair's latest price. It doesn't retry. */
   async latest(pair: string, options: FetchOptions): Promise<VerifiedPrice> {
     checkRequest(pair, options)
-    const deadline = performance.now() + this.#timeoutMs
+    return this.#latest(pair, options, this.#timeoutMs)
+  }
+
+  async #latest(pair: string, options: FetchOptions, timeoutMs: number): Promise<VerifiedPrice> {
+    const deadline = performance.now() + timeoutMs
     const url = new URL(`v1/prices/latest?pair=${pair}`, this.#url)
     const body = parseJSON(await readAll(get(url, {}, () => deadline - performance.now(), options.signal)))
-    return this.#verifier.verify(isObject(body) ? body.proof : undefined, pair, options)
+    const { proof, halted } = isObject(body) ? body : {}
+    try {
+      return this.#verifier.verify(proof, pair, options)
+    } catch (error) {
+      if (halted !== true || !(error instanceof GossipPriceError) || error.code !== 'stale') throw error
+      fail('stale', `the price is more than ${options.maxAgeMs} ms old: ${HALTED}`)
+    }
   }
 
   /**
@@ -62,12 +73,11 @@ export class Client {
     let lastRound = -1
     let behind = true // the node may have a price that the stream won't send
     let delay = retryMs
-    let problem: GossipPriceError | undefined // the first failure since the last price
+    let problem: GossipPriceError | undefined // the first connection failure since the last price
 
     // Old rows are normal after a reconnect, and a node returns 404 until it has a price for the pair.
     const skip = (error: unknown): undefined => {
       if (!(error instanceof GossipPriceError) || (error.code !== 'stale' && error.status !== 404)) throw error
-      problem ??= error
     }
 
     while (remaining() > 0) {
@@ -105,6 +115,12 @@ export class Client {
       signal?.throwIfAborted()
       delay *= 2
     }
+
+    // The stream has no event for a halt, so only a new request shows whether there is one now.
+    await this.#latest(pair, options, Math.min(this.#timeoutMs, DIAGNOSIS_MS)).catch((error: unknown) => {
+      if (!(error instanceof GossipPriceError)) throw error
+      if (!problem || error.message.endsWith(HALTED)) problem = error
+    })
     fail('stale', `no new ${pair} price for ${maxAgeMs} ms: ${problem?.message ?? 'check the node or raise maxAgeMs'}`)
   }
 }

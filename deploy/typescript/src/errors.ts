@@ -20,6 +20,9 @@ export class GossipPriceError extends Error {
   }
 }
 
+/** Ends the message of an error that a halt explains. A halt isn't signed, so it changes nothing but the message. */
+export const HALTED = 'the node reports a halt, such as a closed market, so wait for it to end'
+
 export function fail(code: ErrorCode, message: string): never {
   throw new GossipPriceError(code, message)
 }

@@ -1,4 +1,4 @@
-import { GossipPriceError, fail, malformed, quote } from './errors.js'
+import { GossipPriceError, HALTED, fail, malformed, quote } from './errors.js'
 import { MAX_LENGTH } from './parse.js'
 
 /** Yields a response body in chunks. `timeout` returns the milliseconds allowed for the next wait. */
@@ -41,7 +41,8 @@ export async function* get(url: URL, headers: HeadersInit, timeout: () => number
       const body = await readAll(chunks(response)).catch(() => '')
       signal?.throwIfAborted()
       const detail = quote(/"detail":"((?:[^"\\]|\\.)*)"/.exec(body)?.[1] ?? response.statusText)
-      const fix = isTemporary(response.status) ? 'retry or use another node' : 'check the URL and the pair'
+      let fix = isTemporary(response.status) ? 'retry or use another node' : 'check the URL and the pair'
+      if (response.status === 404 && detail.includes(' is halted')) fix = HALTED
       throw new GossipPriceError('http', `${url.href} returned ${response.status} ${detail}: ${fix}`, response.status)
     }
     yield* chunks(response)

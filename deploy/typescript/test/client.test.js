@@ -14,6 +14,10 @@ const event = (id, kind, data) => `id: ${id}\nevent: ${kind}\ndata: ${JSON.strin
 const send = (body, status = 200) => (response) => response.writeHead(status).end(body)
 const hold = (body) => (response) => response.write(body)
 const latest = (row) => send(JSON.stringify({ price: '9999', proof: row }))
+const halted = (row) => send(JSON.stringify({ halted: true, proof: row }))
+const haltedWithoutPrice = send('{"detail":"not found: ETH-USD is halted, and this node has no recent price for it"}', 404)
+const HALT = /^(?!.*(another node|check the)).*reports a halt/
+const NO_HALT = /^(?!.*halt).*another node/
 const drip = (text) => (response) => {
   const timer = setInterval(() => response.write(text), 20)
   response.on('close', () => clearInterval(timer))
@@ -53,7 +57,10 @@ test('latest returns the signed price, not the one around it', limit, async (t) 
 
 for (const [name, handler, want] of [
   ['a modified row', latest({ ...rounds[0], price: '9999' }), { code: 'malformed' }],
-  ['an old row', latest(staleRow), { code: 'stale' }],
+  ['an old row', latest(staleRow), { code: 'stale', message: NO_HALT }],
+  ['an old row during a halt', halted(staleRow), { code: 'stale', message: HALT }],
+  ['a modified row during a halt', halted({ ...staleRow, price: '9999' }), { code: 'malformed', message: NO_HALT }],
+  ['a halt without a price', haltedWithoutPrice, { code: 'http', status: 404, message: HALT }],
   ['HTML', send('<html>'), { code: 'malformed' }],
   ['an endless body', drip('x'.repeat(30_000)), { code: 'malformed', message: /64 KiB/ }],
   ['an error status', send('{"detail":"starting"}', 503), { code: 'http', status: 503, message: /starting/ }],
@@ -140,6 +147,29 @@ for (const [name, handler, want, maxAgeMs = 60_000] of [
     await assert.rejects(take(client, 1, { maxAgeMs }), want)
   })
 }
+
+test('latest returns a fresh price during a halt', limit, async (t) => {
+  const { client } = await serve(t, { latest: [halted(rounds[1])] })
+  assert.equal((await client.latest('ETH-USD', options)).price, '1.5')
+})
+
+for (const [name, responses, message] of [
+  ['a halt', [halted(staleRow)], HALT],
+  ['a halt without a price', [haltedWithoutPrice], HALT],
+  ['a halt that began after it connected', [latest(staleRow), halted(staleRow)], HALT],
+  ['no halt once the market has reopened', [halted(staleRow), latest(staleRow)], NO_HALT],
+  ['no halt once the node hangs', [halted(staleRow), () => {}], /^(?!.*halt).*timed out/],
+]) {
+  test(`a stream without prices reports ${name}`, limit, async (t) => {
+    const { client } = await serve(t, { latest: responses, stream: [drip('id: 1\n\n')] })
+    await assert.rejects(take(client, 1, { maxAgeMs: 2000 }), { code: 'stale', message })
+  })
+}
+
+test('a stream reports a halt rather than an earlier disconnect', limit, async (t) => {
+  const { client } = await serve(t, { latest: [halted(staleRow)], stream: [send('', 503)] })
+  await assert.rejects(take(client, 1, { maxAgeMs: 500 }), { code: 'stale', message: HALT })
+})
 
 test('a signal cancels requests, reads and reconnect delays', limit, async (t) => {
   for (const handler of [() => {}, hold(':\n'), send('', 503)]) {

@@ -43,8 +43,11 @@ MAX_BYTES = 64 * 1024  # of a response, event or row; real ones are under 8 KiB
 MAX_SIGNERS = 31
 MAX_PROOF = 20
 MAX_RETRY = 30.0
+DIAGNOSIS_TIMEOUT = 2.0  # short, because the caller of a failed stream is waiting to switch nodes
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 FOREVER = datetime.max.replace(tzinfo=UTC)
+# Ends the message of an error that a halt explains. A halt isn't signed, so it changes nothing but the message.
+HALTED = "the node reports a halt, such as a closed market, so wait for it to end"
 
 Code = Literal["usage", "roster", "connection", "http", "malformed", "signature", "quorum", "mismatch", "stale", "future"]
 
@@ -174,10 +177,19 @@ class Client:
     def latest(self, pair: str, *, max_age: float) -> VerifiedPrice:
         """Fetch and verify a pair's latest price. It doesn't retry."""
         _check_request(pair, max_age)
-        deadline = time.monotonic() + self._timeout
+        return self._latest(pair, max_age, self._timeout)
+
+    def _latest(self, pair: str, max_age: float, timeout: float) -> VerifiedPrice:
+        deadline = time.monotonic() + timeout
         with closing(_get(f"{self._url}/v1/prices/latest?pair={pair}", {}, lambda: deadline - time.monotonic())) as chunks:
             body = _parse_json(_read_all(chunks))
-        return self._verifier.verify(body.get("proof") if isinstance(body, dict) else None, pair, max_age=max_age)
+        fields = body if isinstance(body, dict) else {}
+        try:
+            return self._verifier.verify(fields.get("proof"), pair, max_age=max_age)
+        except GossipPriceError as error:
+            if fields.get("halted") is not True or error.code != "stale":
+                raise
+            raise GossipPriceError("stale", f"the price is more than {max_age:g} s old: {HALTED}") from None
 
     def stream(
         self, pair: str, *, max_age: float, idle_timeout: float = 30, retry: float = 2
@@ -195,21 +207,19 @@ class Client:
         last_round = EPOCH
         behind = True  # the node may have a price that the stream won't send
         delay = retry
-        problem: GossipPriceError | None = None  # the first failure since the last price
+        problem: GossipPriceError | None = None  # the first connection failure since the last price
 
         def remaining() -> float:
             return deadline - time.monotonic()
 
         def attempt(read: Callable[..., VerifiedPrice], *args: object) -> Iterator[VerifiedPrice]:
             """Read lazily, so that a price can't expire between being verified and being yielded."""
-            nonlocal problem
             try:
                 yield read(*args, max_age=max_age)
             except GossipPriceError as error:
                 # Old rows are normal after a reconnect, and a node returns 404 until it has a price for the pair.
                 if error.code != "stale" and error.status != 404:
                     raise
-                problem = problem or error
 
         while remaining() > 0:
             connected = time.monotonic()
@@ -240,6 +250,12 @@ class Client:
                 delay = retry
             time.sleep(max(0, min(min(delay, MAX_RETRY) * random.uniform(0.5, 1), remaining())))
             delay = min(2 * delay, MAX_RETRY)
+
+        try:  # the stream has no event for a halt, so only a new request shows whether there is one now
+            self._latest(pair, max_age, min(self._timeout, DIAGNOSIS_TIMEOUT))
+        except GossipPriceError as error:
+            if not problem or str(error).endswith(HALTED):
+                problem = error
         fix = problem or "check the node or raise the maximum age"
         raise GossipPriceError("stale", f"no new {pair} price for {max_age:g} s: {fix}")
 
@@ -438,6 +454,8 @@ def _get(url: str, headers: dict[str, str], timeout: Callable[[], float]) -> Gen
                         body = _parse_json(_read_all(chunks))
                         detail = body.get("detail", detail) if isinstance(body, dict) else detail
                     fix = "retry or use another node" if _is_temporary(response.status) else "check the URL and the pair"
+                    if response.status == 404 and " is halted" in str(detail):
+                        fix = HALTED
                     raise GossipPriceError("http", f"{url} returned {response.status} {detail!r:.200}: {fix}", response.status)
                 yield from chunks
                 if response.length:  # read1 doesn't report a truncated body

@@ -26,6 +26,7 @@ VECTORS = json.loads((ROOT / "consensus/testdata/vectors.json").read_text())
 SHARED = json.loads(subprocess.check_output(["node", ROOT / "deploy/typescript/test/cases.js"], timeout=60))
 NETWORK, ROSTER, ROUNDS, STALE = SHARED["network"], SHARED["roster"], SHARED["rounds"], SHARED["staleRow"]
 MODIFIED = {**ROUNDS[0], "price": "9999"}
+HALT, NO_HALT = r"^(?!.*(another node|check the)).*reports a halt", r"^(?!.*halt).*another node"
 
 
 class OfflineTest(unittest.TestCase):
@@ -98,6 +99,13 @@ def latest(row):
     return reply(json.dumps({"price": "9999", "proof": row}))
 
 
+def halted(row):
+    return reply(json.dumps({"halted": True, "proof": row}))
+
+
+HALTED_WITHOUT_PRICE = reply('{"detail":"not found: ETH-USD is halted, and this node has no recent price for it"}', 404)
+
+
 def take(client, count, max_age=60, retry=0.01, **options):
     with closing(client.stream("ETH-USD", max_age=max_age, retry=retry, **options)) as prices:
         return [str(price.price) for price in islice(prices, count)]
@@ -154,6 +162,35 @@ class ClientTest(OfflineTest):
             with self.subTest(name):
                 client, _ = self.serve([response], timeout=0.3 if code == "connection" else 10)
                 self.assertFails(code, client.latest, "ETH-USD", max_age=60)
+
+    def test_latest_returns_a_fresh_price_during_a_halt(self) -> None:
+        client, _ = self.serve([halted(ROUNDS[1])])
+        self.assertEqual(client.latest("ETH-USD", max_age=60).price, Decimal("1.5"))
+
+    def test_latest_reports_a_halt(self) -> None:
+        for name, response, code, message in [
+            ("old row", halted(STALE), "stale", HALT),
+            ("no price", HALTED_WITHOUT_PRICE, "http", HALT),
+            ("modified row", halted(MODIFIED), "malformed", NO_HALT),
+            ("open market", latest(STALE), "stale", NO_HALT),
+        ]:
+            with self.subTest(name):
+                client, _ = self.serve([response])
+                self.assertRegex(str(self.assertFails(code, client.latest, "ETH-USD", max_age=60)), message)
+
+    def test_stream_reports_a_halt_that_lasts_until_it_gives_up(self) -> None:
+        keepalives = reply(then="id: 1\n\n")
+        for name, responses, stream, message in [
+            ("old row", [halted(STALE)], keepalives, HALT),
+            ("no price", [HALTED_WITHOUT_PRICE], keepalives, HALT),
+            ("halt after connecting", [latest(STALE), halted(STALE)], keepalives, HALT),
+            ("earlier disconnect", [halted(STALE)], reply(status=503), HALT),
+            ("reopened market", [halted(STALE), latest(STALE)], keepalives, NO_HALT),
+            ("node hangs", [halted(STALE), ("", "")], keepalives, r"^(?!.*halt).*timed out"),
+        ]:
+            with self.subTest(name):
+                client, _ = self.serve(responses, [stream])
+                self.assertRegex(str(self.assertFails("stale", take, client, 1, max_age=2)), message)
 
     def test_stream_yields_each_round_once_and_in_order(self):
         text = "".join(event(i, "certificate", row) for i, row in enumerate([STALE, ROUNDS[1], ROUNDS[1], ROUNDS[0]]))
