@@ -210,7 +210,7 @@ func (c *consortium) startReaders() {
 		"0x..", "$CONTRACT", "http://10.0.0.7:9000", gamma, "http://10.0.0.8:9000", delta), "\n")
 	c.relay.run(settings)
 	c.relay.start("GP_RELAYHEARTBEAT=1s " + command)
-	c.customer.start(c.guide("mirror", "--follow",
+	c.customer.start(c.guide("mirror", "--follow", " --from https://gamma.example", "",
 		"https://alpha.example", gamma, "https://beta.example", delta, "127.0.0.1:9100", c.customer.api))
 	c.awaitPrice("104.27", "104270000000000000000")
 	c.awaitHealthy()

@@ -146,6 +146,10 @@ func (s *service) Latest(pair price.Pair) (history.Latest, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	row, found := s.latest[pair]
+	if !found && s.halted[pair] {
+		err := fmt.Errorf("%w: %s is halted, and this mirror has no price for it", api.ErrNotFound, pair)
+		return history.Latest{Halted: true}, err
+	}
 	if !found {
 		return history.Latest{}, fmt.Errorf("%w: this mirror has no price for %s yet", api.ErrNotFound, pair)
 	}

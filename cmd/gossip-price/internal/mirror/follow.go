@@ -56,6 +56,7 @@ func (m *mirror) follow(ctx context.Context, env *cli.Env, cfg *config.Config, t
 		log.Warn("cannot load the stored prices", "err", err)
 	}
 	served.refresh(ctx)
+	server.Metrics().MustRegister(checkCollector(served.Checks))
 	server.Attach(served)
 	start(func() {
 		for global.Wait(ctx, minPause) {

@@ -58,6 +58,19 @@ func newStatus(log *slog.Logger, registry prometheus.Registerer) *status {
 	}
 }
 
+// checkCollector exports the health checks. The metric isn't a node's gossip_price_check, because the bundled alert
+// rules would mistake the mirror for a node.
+func checkCollector(checks func() []health.Check) prometheus.CollectorFunc {
+	values := map[health.State]float64{health.OK: 0, health.Warning: 1, health.Failing: 2}
+	description := prometheus.NewDesc("gossip_price_mirror_check",
+		"State of each health check: 0 ok, 1 warning, 2 failing.", []string{"name"}, nil)
+	return func(out chan<- prometheus.Metric) {
+		for _, check := range checks() {
+			out <- prometheus.MustNewConstMetric(description, prometheus.GaugeValue, values[check.State], check.Name)
+		}
+	}
+}
+
 // record stores the result of a task, and logs when the task starts or stops failing.
 func (s *status) record(task string, err error) {
 	s.mu.Lock()

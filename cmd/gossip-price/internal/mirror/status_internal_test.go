@@ -1,6 +1,8 @@
 package mirror
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -20,6 +22,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
 func TestPriceCheckNamesThePairsThatTheAPIMarksStale(t *testing.T) {
@@ -73,10 +76,7 @@ func TestPriceCheckShortensALongListOfStalePairs(t *testing.T) {
 
 func TestMirrorPassesOnItsSourcesHalts(t *testing.T) {
 	t.Parallel()
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"pairs": ["EUR-USD"]}`)
-	}))
+	node := httptest.NewServer(haltReport("EUR-USD"))
 	defer node.Close()
 	m := &mirror{sources: []*source{{name: "file"}, {name: "node", client: api.NewClient(node.URL)}}}
 	m.policy.Dated, m.expected = roster.Plain(nil, 3), []price.Pair{"EUR-USD"}
@@ -90,6 +90,69 @@ func TestMirrorPassesOnItsSourcesHalts(t *testing.T) {
 	for _, check := range s.Checks() {
 		if check.State != health.OK {
 			t.Errorf("got %+v, want every check to be ok", check)
+		}
+	}
+}
+
+// haltReport returns a source that reports the given pairs as halted.
+func haltReport(pairs ...price.Pair) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(api.Halts{Pairs: pairs})
+	}
+}
+
+// The guide recommends an alert on this series.
+func TestPriceCheckMetricIsZeroOnlyWhileMostSourcesExplainAnOldPrice(t *testing.T) {
+	t.Parallel()
+	type sources = []http.HandlerFunc
+	closed, open := haltReport("EUR-USD"), haltReport()
+	down := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
+	for name, test := range map[string]struct {
+		sources sources
+		want    float64
+	}{
+		"halt":                     {sources{closed, closed, closed}, 0},
+		"one of three is down":     {sources{closed, closed, down}, 0},
+		"one of two is down":       {sources{closed, down}, 1},
+		"all are down":             {sources{down, down, down}, 1},
+		"reopened without a price": {sources{open, open, open}, 1},
+		"only one reports a halt":  {sources{closed, open, open}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := serviceOf(t, storetest.NewNetwork(t, "acme", 1, 1), test.sources...)
+			s.mirror.policy.Dated = roster.Plain(nil, 3)
+			s.advance(&consensus.Row{Pair: "EUR-USD", RoundTime: consensus.Time{Time: time.Now().Add(-48 * time.Hour)}})
+			s.halted = map[price.Pair]bool{"EUR-USD": true} // from an earlier query
+			s.querySources(t.Context())
+			registry := prometheus.NewRegistry()
+			registry.MustRegister(checkCollector(s.Checks))
+			families, err := registry.Gather()
+			if err != nil || len(families) != 1 || families[0].GetName() != "gossip_price_mirror_check" {
+				t.Fatalf("got %v and the error %v, want gossip_price_mirror_check", families, err)
+			}
+			states := map[string]float64{}
+			for _, metric := range families[0].GetMetric() {
+				states[metric.GetLabel()[0].GetValue()] = metric.GetGauge().GetValue()
+			}
+			if got, found := states["price"]; !found || got != test.want {
+				t.Errorf("got the states %v, want %v for price", states, test.want)
+			}
+		})
+	}
+}
+
+// The clients recognize a halt without a price by the words "is halted".
+func TestMirrorReportsAHaltBeforeThePairsFirstPrice(t *testing.T) {
+	t.Parallel()
+	s := serviceOf(t, storetest.NewNetwork(t, "acme", 1, 1))
+	s.halted = map[price.Pair]bool{"EUR-USD": true}
+	for pair, want := range map[price.Pair]bool{"EUR-USD": true, "ETH-USD": false} {
+		latest, err := s.Latest(pair)
+		saysHalted := strings.Contains(fmt.Sprint(err), " is halted")
+		if !errors.Is(err, api.ErrNotFound) || saysHalted != want || latest.Halted != want {
+			t.Errorf("%s: got halted %t and the error %v, want not found and halted %t", pair, latest.Halted, err, want)
 		}
 	}
 }
