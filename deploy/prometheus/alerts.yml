@@ -360,10 +360,11 @@ groups:
       - alert: BacklogOld
         expr: |-
           gossip_price_check{name="backlog"} >= 1
+          unless on (job, network, instance) gossip_price_roster_grace == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has overdue pending prices'
+          summary: '{{ $labels.instance }} is not storing prices on time'
           description: 'Signed prices are reaching the database late. They stay in the journal until stored.'
           action: >-
             Run `gossip-price status --url http://{{ $labels.instance }}`. Check the load and locks of this

@@ -485,6 +485,7 @@ tests:
       - {series: 'gossip_price_check{job="gossip-price", instance="a", name="roster"}', values: '1x80'}
       - {series: 'up{job="gossip-price", instance="a"}', values: '1x80'}
       - {series: 'gossip_price_roster_grace{job="gossip-price", instance="a"}', values: '1x60 0x20'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="backlog"}', values: '1x80'}
       - {series: 'gossip_price_check{job="gossip-price", instance="a", name="own_prices"}', values: '0x60 1x20'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", step="fetched"}', values: '0x80'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", step="verified"}', values: '0x80'}
@@ -508,6 +509,7 @@ tests:
           - {labels: '{alertname="QuorumLost"}', value: 1}
           - {labels: '{alertname="NoOwnPrice"}', value: 1}
           - {labels: '{alertname="NoQuorum"}', value: 1}
+          - {labels: '{alertname="BacklogOld"}', value: 1}
           - {labels: '{alertname="PricesNotStored"}', value: 1}
           - {labels: '{alertname="FewPeers"}', value: 1}
           - {labels: '{alertname="MemberSilent"}', value: 1}
