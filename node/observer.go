@@ -210,6 +210,12 @@ type fetchResult struct {
 	err       error
 }
 
+// requested reports whether the fetch included a pair.
+func (f fetchResult) requested(pair price.Pair) bool {
+	_, found := slices.BinarySearch(f.pairs, pair)
+	return found
+}
+
 // fetchPrices collects the source's responses until the deadline.
 func fetchPrices(ctx context.Context, source Source, order fetchOrder, deadline time.Time) fetchResult {
 	fetching, cancel := context.WithDeadline(ctx, deadline)

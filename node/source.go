@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -84,6 +85,8 @@ type fetchStatus struct {
 
 	mu        sync.Mutex // guards the fields below
 	last      health.Source
+	round     consensus.Round     // of the last fetch
+	priced    []price.Pair        // the pairs whose last fetch in that round returned a price
 	synthetic map[price.Pair]bool // bounded by the node's pairs
 }
 
@@ -130,10 +133,19 @@ func (s *fetchStatus) recordRequest(name string, err error) {
 func (s *fetchStatus) recordFetch(f fetchResult, result health.Source) {
 	s.mu.Lock()
 	before := s.last
-	if len(f.responses) == 0 { // without a response, assume that demo mode hasn't changed
-		result.Recorded = before.Recorded
+	isRetry := f.attempt.Number > 0 && f.attempt.Round == s.round
+	if isRetry || len(f.responses) == 0 { // assume that demo mode hasn't changed
+		result.Recorded = result.Recorded || before.Recorded
 	}
-	s.last = keepMissing(result, before, f.pairs)
+	if !isRetry {
+		s.round, s.priced = f.attempt.Round, s.priced[:0]
+	}
+	s.priced = slices.DeleteFunc(s.priced, f.requested)
+	result.Prices += len(s.priced)
+	for i := range f.quotes {
+		s.priced = append(s.priced, f.quotes[i].Pair)
+	}
+	s.last = keepMissing(result, before, f)
 	s.mu.Unlock()
 
 	if len(result.Missing) == 0 {
@@ -149,21 +161,16 @@ func (s *fetchStatus) recordFetch(f fetchResult, result health.Source) {
 
 // keepMissing carries over pairs that had no price before and weren't part of this fetch. An overloaded node
 // fetches its pairs in rotation, so the checks would otherwise overlook them in most rounds.
-func keepMissing(result, before health.Source, fetched []price.Pair) health.Source {
-	if len(before.Missing) == 0 {
-		return result
+func keepMissing(result, before health.Source, f fetchResult) health.Source {
+	kept := slices.DeleteFunc(slices.Clone(before.Missing), f.requested)
+	switch { // Err must explain the first missing pair
+	case len(kept) == 0:
+	case kept[0] == before.Missing[0]:
+		result.Missing, result.Err = slices.Concat(kept, result.Missing), before.Err
+	case len(result.Missing) == 0:
+		result.Missing, result.Err = kept, errors.New("the sources returned no price when last queried")
+	default:
+		result.Missing = slices.Concat(result.Missing, kept)
 	}
-	wasFetched := make(map[price.Pair]bool, len(fetched))
-	for _, pair := range fetched {
-		wasFetched[pair] = true
-	}
-	kept := slices.DeleteFunc(slices.Clone(before.Missing), func(p price.Pair) bool { return wasFetched[p] })
-	if len(kept) > 0 && len(result.Missing) == 0 { // Err must explain the first missing pair
-		result.Err = errors.New("the sources returned no price when last queried")
-		if kept[0] == before.Missing[0] {
-			result.Err = before.Err
-		}
-	}
-	result.Missing = slices.Concat(result.Missing, kept)
 	return result
 }

@@ -1,7 +1,6 @@
 package history
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -49,16 +48,22 @@ func (h *History) trimMemory(changed ...*attempt) {
 // expire evicts the attempts that are more than maxAge older than a round that has just ended.
 func (h *History) expire(ended consensus.Round) {
 	for len(h.attempts) > minAttempts && ended.Start().Sub(h.attempts[0].Round.Start()) > maxAge {
-		for range inRound(h.attempts, h.attempts[0].Round) { // part of a round would misreport its prices
-			h.evictOldest()
-		}
+		h.evictOldest()
 	}
 }
 
+// evictOldest evicts the oldest round, because part of a round would misreport its prices. The only round left is
+// evicted one attempt at a time.
 func (h *History) evictOldest() {
-	h.release(h.attempts[0])
-	h.attempts[0] = nil // otherwise the underlying array would keep it alive
-	h.attempts = h.attempts[1:]
+	oldest := inRound(h.attempts, h.attempts[0].Round)
+	if len(oldest) == len(h.attempts) {
+		oldest = oldest[:1]
+	}
+	for _, a := range slices.Backward(oldest) { // a pair's first certificate has the last word
+		h.release(a)
+	}
+	clear(oldest) // otherwise the underlying array would keep them alive
+	h.attempts = h.attempts[len(oldest):]
 }
 
 // release does the bookkeeping for an attempt that is about to be removed. If the attempt holds a pair's
@@ -142,11 +147,8 @@ func (h *History) lastCertified(pair price.Pair) consensus.Round {
 // future and would hide current rounds until the clock caught up. The functions below discard them.
 
 // lastStarted returns the latest round that can have started, allowing for GP_CLOCKSKEW. Any later round is
-// in the future. Without a clock, no round is. The result isn't rounded down, because the interval may have changed.
+// in the future. The result isn't rounded down, because the interval may have changed.
 func (h *History) lastStarted() consensus.Round {
-	if h.now == nil {
-		return math.MaxInt64
-	}
 	return consensus.Round(h.now().Add(h.policy.ClockSkew).Unix())
 }
 
@@ -169,7 +171,7 @@ func (h *History) forgetFutureAttempts() {
 // confirmsClock reports whether c's round started within two intervals of the current time, which shows that
 // a quorum agrees with this node's clock.
 func (h *History) confirmsClock(c *consensus.Certificate) bool {
-	return h.now != nil && h.now().Sub(c.Round.Start()).Abs() < 2*h.policy.Interval
+	return h.now().Sub(c.Round.Start()).Abs() < 2*h.policy.Interval
 }
 
 // forgetFuturePrices discards all future attempts once c has confirmed the clock. Pairs that c does not cover

@@ -64,7 +64,16 @@ func (n *network) restart() {
 	}
 }
 
-func (n *network) history() *history.History { return history.New(n.policy, n.nodes[0], 0) }
+func (n *network) history() *history.History { return newHistory(n.policy, n.nodes[0]) }
+
+// newHistory returns the History of a node that started before the first round. Its clock is a month later, so that
+// no round is in the future.
+func newHistory(policy consensus.Policy, self signing.Address) *history.History {
+	now := at(first, -time.Hour)
+	h := history.NewWithClock(policy, self, func() time.Time { return now })
+	now = at(first, 30*24*time.Hour)
+	return h
+}
 
 // quotes parses a price for each pair.
 func quotes(tb testing.TB, prices map[price.Pair]string) (list []price.Quote) {
@@ -87,32 +96,11 @@ func (n *network) run(tb testing.TB, r consensus.Round, seen ...map[price.Pair]s
 	tb.Helper()
 	now := at(r, 200*time.Millisecond)
 	for i, prices := range seen {
-		if prices == nil {
-			continue
-		}
-		data, err := n.engines[i].Observe(now, now, consensus.Attempt{Round: r}, quotes(tb, prices))
-		if err != nil {
-			tb.Fatal(err)
-		}
-		n.send(tb, i, data, func(e *consensus.Engine) error { return e.ReceiveObservation(now, data) })
+		n.observe(tb, i, now, quotes(tb, prices))
 	}
 	var certificates []*consensus.Certificate
 	for ; now.Before(at(r, interval)); now = now.Add(250 * time.Millisecond) {
-		for i, e := range n.engines[:len(n.engines)-n.passive] {
-			step, err := e.Step(now, true)
-			if err != nil {
-				tb.Fatal(err)
-			}
-			for _, data := range step.Reports {
-				n.send(tb, i, data, func(e *consensus.Engine) error { return e.ReceiveReport(now, data) })
-			}
-			for _, data := range step.Attestations {
-				n.send(tb, i, data, func(e *consensus.Engine) error { return e.ReceiveAttestation(now, data) })
-			}
-			if i == 0 {
-				certificates = append(certificates, step.Certificates...)
-			}
-		}
+		certificates = append(certificates, n.step(tb, now).Certificates...)
 	}
 	for _, state := range n.engines[0].Attempts() {
 		if state.Round == r {
@@ -120,6 +108,40 @@ func (n *network) run(tb testing.TB, r consensus.Round, seen ...map[price.Pair]s
 		}
 	}
 	return consensus.AttemptState{Attempt: consensus.Attempt{Round: r}}, certificates
+}
+
+// observe sends a node's prices, if it has any, to the others.
+func (n *network) observe(tb testing.TB, node int, now time.Time, prices []price.Quote) {
+	tb.Helper()
+	if len(prices) == 0 {
+		return
+	}
+	data, err := n.engines[node].Observe(now, now, n.policy.AttemptAt(now), prices)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	n.send(tb, node, data, func(e *consensus.Engine) error { return e.ReceiveObservation(now, data) })
+}
+
+// step lets each active node propose and sign, and returns the first node's result.
+func (n *network) step(tb testing.TB, now time.Time) (own consensus.Step) {
+	tb.Helper()
+	for i, e := range n.engines[:len(n.engines)-n.passive] {
+		step, err := e.Step(now, true)
+		if err != nil {
+			tb.Fatal(err)
+		}
+		for _, data := range step.Reports {
+			n.send(tb, i, data, func(e *consensus.Engine) error { return e.ReceiveReport(now, data) })
+		}
+		for _, data := range step.Attestations {
+			n.send(tb, i, data, func(e *consensus.Engine) error { return e.ReceiveAttestation(now, data) })
+		}
+		if i == 0 {
+			own = step
+		}
+	}
+	return own
 }
 
 func (n *network) send(tb testing.TB, from int, data []byte, receive func(*consensus.Engine) error) {

@@ -24,7 +24,7 @@ import (
 type History struct {
 	policy consensus.Policy
 	self   signing.Address
-	now    func() time.Time // nil without a clock
+	now    func() time.Time
 
 	// mu guards the fields below. Exported methods lock it, and unexported ones expect it to be held.
 	mu sync.Mutex
@@ -37,7 +37,7 @@ type History struct {
 	evictedRows map[price.Pair]priceRow // a pair's latest row, kept after its attempt is evicted
 	began       consensus.Round         // the node's first round; earlier ones may have been quiet
 
-	started       time.Time // when the node started; zero without a clock
+	started       time.Time // when the node started
 	tallies       []*tally  // the most recent finished rounds; at most maxTallies
 	disagreements uint64    // this node's outlier prices since startup
 
@@ -50,19 +50,13 @@ type History struct {
 // NewWithClock returns an empty History. now is the node's wall clock, and must not call back into the
 // History. If the clock is set back, rounds that end up in the future are discarded in favor of current ones.
 func NewWithClock(policy consensus.Policy, self signing.Address, now func() time.Time) *History {
-	h := New(policy, self, 0)
-	h.now, h.started = now, now()
-	h.began = policy.RoundAt(h.started)
-	return h
-}
-
-// New returns an empty History for a node whose first round is began. It has no clock, so it always treats
-// the highest round as the latest. A running node should use NewWithClock.
-func New(policy consensus.Policy, self signing.Address, began consensus.Round) *History {
+	started := now()
 	return &History{
 		policy:      policy,
 		self:        self,
-		began:       began,
+		now:         now,
+		started:     started,
+		began:       policy.RoundAt(started),
 		newest:      make([]newestRounds, len(policy.Pairs)),
 		evictedRows: map[price.Pair]priceRow{},
 	}

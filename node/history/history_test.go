@@ -273,9 +273,8 @@ func TestOwnCountsOutlyingAndMissingObservations(t *testing.T) {
 	for i := range 20 {
 		n.add(t, h, first+consensus.Round(30*i), prices...)
 	}
-	if own := h.Own(); own.Rounds != 16 || own.Missing != 0 || !slices.Equal(own.Far, []price.Pair{eth}) ||
-		own.Disagreements != 20 {
-		t.Errorf("Own = %+v, want 16 rounds, none missing, ETH as an outlier and 20 disagreements", own)
+	if own := h.Own(); own.Rounds != 16 || own.Missing != 0 || own.Disagreements != 20 {
+		t.Errorf("Own = %+v, want 16 rounds, none missing and 20 disagreements", own)
 	}
 	rounds, received := h.Received()
 	if rounds != 16 || len(received) != 4 || slices.Min(slices.Collect(maps.Values(received))) != 16 {
@@ -298,7 +297,7 @@ func TestOwnCountsOutlyingAndMissingObservations(t *testing.T) {
 			}
 		}
 	}
-	if own := h.Own(); own.Rounds != 3 || own.Missing != 3 || len(own.Far) != 0 {
+	if own := h.Own(); own.Rounds != 3 || own.Missing != 3 || own.Disagreements != 0 {
 		t.Errorf("Own = %+v, want 3 rounds, all missing, and no outliers", own)
 	}
 }
@@ -360,7 +359,7 @@ func TestLargeRoundsStayWithinMemoryLimit(t *testing.T) { //nolint:paralleltest 
 	const rounds = 80
 	w := storetest.NewNetwork(t, "test", 2, 2)
 	w.Pairs = storetest.Pairs(1000)
-	h := history.New(w.Policy, w.Roster[0], 0)
+	h := newHistory(w.Policy, w.Roster[0])
 	before := heap()
 	for i := range rounds {
 		c := w.Certify(t, first+consensus.Round(i), 1000+i, w.Pairs[min(i, 1):]...) // the first pair is priced only once
@@ -406,7 +405,7 @@ func TestRoundShowsObserversOutsideRoster(t *testing.T) {
 	state.Observations = slices.DeleteFunc(observations, func(o *consensus.Observation) bool {
 		return o.Observer == outsider
 	})
-	h := history.New(policy, policy.Roster[0], 0)
+	h := newHistory(policy, policy.Roster[0])
 	h.Certified(certificates)
 	h.Ended([]consensus.AttemptState{state})
 

@@ -1,7 +1,6 @@
 package history_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -54,23 +53,6 @@ func TestFrozenSourceIsDetectedWithPairsInTurn(t *testing.T) {
 		h.Fetched(consensus.Attempt{Round: first + 600*consensus.Round(i)}, []price.Quote{q})
 		if got := h.Sources()[0].Frozen; strings.HasPrefix(got, "ETH-USD has been stuck") != (i >= 12) {
 			t.Errorf("round %d: Frozen = %q, want ETH-USD stuck from round 12 on", i, got)
-		}
-	}
-}
-
-func TestOwnOutlierIsDetectedWithPairsInTurn(t *testing.T) {
-	t.Parallel()
-	n := newNetwork(t, btc, eth)
-	h := n.history()
-	for i := range 9 {
-		seen := slices.Repeat([]map[price.Pair]string{{btc: "90000"}}, 4)
-		if i%3 == 2 {
-			seen = n.all("3000")
-			seen[0] = map[price.Pair]string{eth: "3100"}
-		}
-		n.add(t, h, first+30*consensus.Round(i), seen...)
-		if own := h.Own(); slices.Contains(own.Far, eth) != (i == 8) {
-			t.Errorf("round %d: Own = %+v, want ETH as an outlier only in round 8", i, own)
 		}
 	}
 }

@@ -36,7 +36,7 @@ type Attempt struct {
 	Observations []Observation  `json:"observations"` // sorted by observer
 	Proposals    []Proposal     `json:"proposals"`    // in arrival order
 
-	Verdicts []agreement.Verdict `json:"-"` // of the pairs that were still open, sorted
+	Verdicts []agreement.Verdict `json:"-"` // of the pairs that the attempt was about, sorted
 }
 
 // Observation holds the prices that one node observed.
@@ -76,7 +76,7 @@ const maxObserved = 40_000
 func FromCertificates(
 	policy consensus.Policy, list []*consensus.Certificate, stored []StoredPrice, now time.Time,
 ) []Round {
-	h := New(policy, signing.Address{}, 0)
+	h := NewWithClock(policy, signing.Address{}, func() time.Time { return now })
 	h.Certified(list)
 	h.Stored(stored)
 	return h.Rounds(nil, Query{}, now)
@@ -195,7 +195,10 @@ func (h *History) describeAttempt(a *attempt, only price.Pair, verdicts []agreem
 	start, _, _ := h.policy.Times(a.Attempt)
 	observations := []Observation{}
 	for _, o := range a.observations() {
-		observations = append(observations, describeObservation(o, only, verdicts))
+		described := describeObservation(o, only, verdicts)
+		if a.Number == 0 || only == "" || len(described.Prices) > 0 { // otherwise the member retried other pairs
+			observations = append(observations, described)
+		}
 	}
 	proposals := []Proposal{}
 	for _, p := range a.proposals() {

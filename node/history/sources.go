@@ -113,6 +113,7 @@ func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
 	a := h.ensureAttempt(wanted)
 	a.fetched = newFetched(quotes)
 	h.recordHalts(a, quotes)
+	h.rejudge(a.Round)
 	h.trimMemory(a)
 
 	// Track source health from a round's first fetch only. Later attempts fetch just the pairs without a
@@ -134,23 +135,24 @@ func (h *History) Sources() []SourceState {
 }
 
 // describeSources returns the sources' last responses for each pair in a round and for the legs that convert
-// them, sorted by pair.
-func (h *History) describeSources(attempts []*attempt, only price.Pair) []PairSources {
-	var list []PairSources
+// them, sorted by pair. A leg is shown as its oldest user saw it, so that a retry for another pair doesn't replace it.
+func (h *History) describeSources(attempts []*attempt, only price.Pair) (list []PairSources) {
+	var quotes []price.Quote
+	seen := map[price.Pair]bool{}
 	for _, a := range slices.Backward(attempts) {
-		var quotes []price.Quote
-		for i := range a.fetched.pairs {
-			if only == "" || a.fetched.pairs[i].pair == only {
+		for i, p := range a.fetched.pairs {
+			if (only == "" || p.pair == only) && !seen[p.pair] {
+				seen[p.pair] = true
 				quotes = append(quotes, a.fetched.quote(i))
 			}
 		}
-		for _, q := range WithLegs(quotes) {
-			list = append(list, SourcesOf(q, h.policy.MaxDeviation))
-		}
 	}
-	byPair := func(a, b PairSources) int { return cmp.Compare(a.Pair, b.Pair) }
-	slices.SortStableFunc(list, byPair)
-	return slices.CompactFunc(list, func(a, b PairSources) bool { return a.Pair == b.Pair })
+	slices.Reverse(quotes)
+	for _, q := range WithLegs(quotes) {
+		list = append(list, SourcesOf(q, h.policy.MaxDeviation))
+	}
+	slices.SortFunc(list, func(a, b PairSources) int { return cmp.Compare(a.Pair, b.Pair) })
+	return list
 }
 
 // WithLegs returns the quotes, followed by the legs of their conversions that aren't among them.

@@ -148,7 +148,7 @@ func TestRoundKeepsSourceResponsesUnchanged(t *testing.T) {
 	quotes[1].Recorded = true
 	quotes[1].Sources[2].Took = 42 * time.Millisecond
 	policy := consensus.Policy{Pairs: []price.Pair{"BTC-USD", eth}, Interval: time.Minute, MaxDeviation: 10_000}
-	h := history.New(policy, signing.Address{}, first)
+	h := newHistory(policy, signing.Address{})
 	h.Fetched(consensus.Attempt{Round: first}, quotes)
 	want := []history.PairSources{history.SourcesOf(quotes[0], 10_000), history.SourcesOf(quotes[1], 10_000)}
 	if got := h.Rounds(nil, history.Query{}, first.Start())[0].Sources; !reflect.DeepEqual(got, want) {

@@ -11,9 +11,8 @@ import (
 )
 
 const (
-	maxTallies       = 16   // Rule 8.7: status heartbeats count observations from the last 16 rounds.
-	maxObservers     = 1024 // maximum roster size
-	minOutlierRounds = 3    // minimum outlier rounds for a pair that is not observed every round
+	maxTallies   = 16   // Rule 8.7: status heartbeats count observations from the last 16 rounds.
+	maxObservers = 1024 // maximum roster size
 )
 
 // tally records a round's verdicts, whose observations arrived, and whether this node's own was used.
@@ -21,10 +20,9 @@ type tally struct {
 	round     consensus.Round
 	term      roster.Term              // the roster term known at the time
 	verdicts  []agreement.Verdict      // parallel to GP_PAIRS; replaced, never modified
-	outvoted  []int                    // indexes of the verdicts in which this node was outvoted
 	observers map[signing.Address]bool // at most maxObservers
 	compared  bool                     // an attempt that this node observed in produced a result
-	included  bool                     // that result included this node's observation
+	included  bool                     // the first such result included this node's observation
 }
 
 // addToTally adds a finished attempt to its round's tally.
@@ -36,26 +34,29 @@ func (h *History) addToTally(a *attempt) {
 			t.observers[o.Observer] = true
 		}
 	}
-	if h.ownObservation(a.state.Observations) == nil {
+	if !h.hasOwn(a.state.Observations) {
 		return
 	}
-	for _, c := range a.certificates {
-		t.compared = true
-		// In an open network, a report may not have room for every observation.
-		mayBeOmitted := h.policy.Open() || h.isNewMember(a.Round)
-		if mayBeOmitted || h.ownObservation(c.Observations) != nil {
-			t.included = true
-		}
+	if !t.compared { // a retry for other pairs doesn't make up for having been left out
+		t.compared, t.included = h.wasIncluded(a)
 	}
-	hasQuorum := func(q consensus.Quiet) bool { return q.Quorum }
-	if !t.compared && slices.ContainsFunc(a.state.Quiet, hasQuorum) { // no certificate can have left it out
-		t.compared, t.included = true, true
-	}
-	for _, i := range t.outvoted {
-		if t.verdicts[i].Attempt == a.Attempt {
+	for i := range t.verdicts {
+		if v := &t.verdicts[i]; v.Attempt == a.Attempt && h.isOutvoted(v) {
 			h.disagreements++
 		}
 	}
+}
+
+// wasIncluded reports whether an attempt has a result, and whether that includes this node's observation.
+func (h *History) wasIncluded(a *attempt) (hasResult, included bool) {
+	if len(a.certificates) == 0 { // no certificate can have left it out
+		isQuiet := slices.ContainsFunc(a.state.Quiet, func(q consensus.Quiet) bool { return q.Quorum })
+		return isQuiet, isQuiet
+	}
+	// In an open network, a report may not have room for every observation.
+	mayBeOmitted := h.policy.Open() || h.isNewMember(a.Round)
+	hasOwn := func(c *consensus.Certificate) bool { return h.hasOwn(c.Observations) }
+	return true, mayBeOmitted || slices.ContainsFunc(a.certificates, hasOwn)
 }
 
 // isOutvoted reports whether a quorum settled a pair while this node was an outlier.
@@ -93,14 +94,9 @@ func (h *History) ensureTally(round consensus.Round) *tally {
 	return t
 }
 
-// ownObservation returns this node's observation in a list, or nil.
-func (h *History) ownObservation(list []*consensus.Observation) *consensus.Observation {
-	for _, o := range list {
-		if o.Observer == h.self {
-			return o
-		}
-	}
-	return nil
+// hasOwn reports whether a list contains this node's observation.
+func (h *History) hasOwn(list []*consensus.Observation) bool {
+	return slices.ContainsFunc(list, func(o *consensus.Observation) bool { return o.Observer == h.self })
 }
 
 // Received returns the delivery statistics for a status heartbeat. rounds is the number of rounds covered, at
@@ -114,19 +110,11 @@ func (h *History) Received() (rounds int, counts map[signing.Address]int) {
 		for observer := range t.observers {
 			counts[observer]++
 		}
-		for _, joined := range h.currentTerm().Without(t.term) {
+		for _, joined := range h.policy.At(h.now()).Without(t.term) {
 			counts[joined]++
 		}
 	}
 	return len(h.tallies), counts
-}
-
-// currentTerm returns the current roster term. Without a clock it uses the last tally, which must exist.
-func (h *History) currentTerm() roster.Term {
-	if h.now == nil {
-		return h.tallies[len(h.tallies)-1].term
-	}
-	return h.policy.At(h.now())
 }
 
 // Own summarizes how this node's observations compare with the network's medians over the last 16 rounds.
@@ -134,9 +122,8 @@ type Own struct {
 	Rounds   int  // rounds with a result from an attempt that this node observed in
 	Included bool // the result of the latest finished round includes this node's observation
 	Missing  int  // number of those rounds whose certificates omit this node's observation
-	// Far lists, in sorted order, the pairs for which this node was an outlier in more than half of Rounds.
-	// Once a pair has been an outlier three times, it is compared only with the rounds in which this node
-	// observed it.
+	// Far lists, in sorted order, the pairs for which this node is repeatedly an outlier. A node's health checks
+	// replace it with the pairs that the rule of safety_margin finds.
 	Far []price.Pair
 	// Disagreements is the number of this node's prices that were outliers since startup.
 	Disagreements uint64
@@ -147,7 +134,6 @@ func (h *History) Own() Own {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	own := Own{Disagreements: h.disagreements}
-	outliers := make([]int, len(h.policy.Pairs))
 	for _, t := range h.tallies {
 		own.Included = t.included
 		if !t.compared {
@@ -157,25 +143,7 @@ func (h *History) Own() Own {
 		if !t.included {
 			own.Missing++
 		}
-		for _, i := range t.outvoted {
-			outliers[i]++
-		}
 	}
-	for i, rounds := range outliers {
-		if 2*rounds > own.Rounds || (rounds >= minOutlierRounds && 2*rounds > h.comparedRounds(i)) {
-			own.Far = append(own.Far, h.policy.Pairs[i])
-		}
-	}
+	own.Far = h.farPairs(own.Rounds)
 	return own
-}
-
-// comparedRounds returns the number of tallied rounds with a result in which this node observed the pair at a
-// position in GP_PAIRS. That can be fewer than all, because an overloaded node rotates through its pairs.
-func (h *History) comparedRounds(position int) (rounds int) {
-	for _, t := range h.tallies {
-		if t.compared && !t.verdicts[position].Of(h.self).Price.IsZero() {
-			rounds++
-		}
-	}
-	return rounds
 }

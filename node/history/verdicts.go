@@ -64,16 +64,22 @@ func (h *History) judgeAllPairs(round consensus.Round, attempts []*attempt, now 
 
 // judgeRound returns a round's verdict for each of the sorted pairs: that of the attempt that signed the pair or
 // found it not due, or else of the latest one with the most prices. It also returns each attempt's own verdicts,
-// which cover the pairs that were still open.
+// which for a retry cover only the pairs that it was about.
 func (h *History) judgeRound(
 	attempts []*attempt, pairs []price.Pair, now time.Time,
 ) (best []agreement.Verdict, each [][]agreement.Verdict) {
-	// A first round that was settled before the other members had started says nothing about them.
-	hasResult := func(a *attempt) bool { return len(a.certificates) > 0 || len(a.state.Quiet) > 0 }
-	isFirst := attempts[0].Round == h.began && slices.ContainsFunc(attempts, hasResult)
 	halted := haltedIn(attempts)
+	var initial []*consensus.Observation
+	if attempts[0].Number == 0 {
+		initial = attempts[0].observations()
+	}
+	judge := func(a *attempt, pairs []price.Pair) []agreement.Verdict {
+		e := h.evidence(a, now)
+		e.Halted, e.Initial = halted, initial
+		return agreement.Judge(&h.policy, e, pairs)
+	}
 
-	each = append(each, agreement.Judge(&h.policy, h.evidence(attempts[0], halted, isFirst, now), pairs))
+	each = append(each, judge(attempts[0], pairs))
 	if len(attempts) == 1 {
 		return each[0], each
 	}
@@ -85,7 +91,9 @@ func (h *History) judgeRound(
 				open = append(open, v.Pair)
 			}
 		}
-		later := agreement.Judge(&h.policy, h.evidence(a, halted, isFirst, now), open)
+		later := slices.DeleteFunc(judge(a, open), func(v agreement.Verdict) bool {
+			return !isAbout(&v, agreement.Find(best, v.Pair))
+		})
 		for i := range later {
 			if earlier := agreement.Find(best, later[i].Pair); supersedes(&later[i], earlier) {
 				*earlier = later[i]
@@ -94,6 +102,12 @@ func (h *History) judgeRound(
 		each = append(each, later)
 	}
 	return best, each
+}
+
+// isAbout reports whether a retry has anything to say about a pair. If nobody sent a price, it may have been for
+// other pairs. It then counts only to conclude what began while the node was starting.
+func isAbout(later, earlier *agreement.Verdict) bool {
+	return later.Signed || later.Priced > 0 || later.Final && !earlier.Final && !later.Halted
 }
 
 // supersedes reports whether a later attempt says at least as much about an open pair. It may not, because
@@ -110,15 +124,12 @@ func supersedes(later, earlier *agreement.Verdict) bool {
 
 // evidence returns what the node knows about an attempt. It is never complete for an attempt during startup, or for
 // one that is known only from a stored certificate, because the node may have missed observations.
-func (h *History) evidence(a *attempt, halted []price.Pair, isFirst bool, now time.Time) *agreement.Evidence {
-	e := &agreement.Evidence{AttemptState: a.state, Certificates: a.certificates, Halted: halted}
+func (h *History) evidence(a *attempt, now time.Time) *agreement.Evidence {
+	e := &agreement.Evidence{AttemptState: a.state, Certificates: a.certificates}
 	e.Attempt, e.Observations = a.Attempt, a.observations()
-	if h.now == nil {
-		e.Complete = a.ended
-		return e
-	}
+	e.FirstRound = !a.Round.Start().After(h.started)
 	start, end, _ := h.policy.Times(a.Attempt)
-	isStarting := isFirst || start.Before(h.started.Add(connectTime))
+	isStarting := start.Before(h.started.Add(connectTime))
 	e.Running = isStarting || !a.ended && now.Before(end)
 	e.Complete = !isStarting && (a.ended || now.After(end.Add(h.policy.ClockSkew+endDelay)))
 	return e
@@ -126,18 +137,7 @@ func (h *History) evidence(a *attempt, halted []price.Pair, isFirst bool, now ti
 
 // rejudge updates a round's tally, if it has one, after one of its attempts has changed.
 func (h *History) rejudge(round consensus.Round) {
-	t := h.tallyOf(round)
-	if t == nil {
-		return
-	}
-	var now time.Time
-	if h.now != nil {
-		now = h.now()
-	}
-	t.verdicts, t.outvoted = h.judgeAllPairs(round, h.attempts, now), nil
-	for i := range t.verdicts {
-		if h.isOutvoted(&t.verdicts[i]) {
-			t.outvoted = append(t.outvoted, i)
-		}
+	if t := h.tallyOf(round); t != nil {
+		t.verdicts = h.judgeAllPairs(round, h.attempts, h.now())
 	}
 }

@@ -23,7 +23,7 @@ const (
 	NotAsked Stance = iota // it was not one of the attempt's observers, or the pair is halted
 	Pending                // its observation may still arrive
 	Absent                 // its observation didn't arrive
-	NoPrice                // its observation has no price for the pair
+	NoPrice                // its observation in the round's first attempt has no price for the pair
 	Disputed               // no price has a majority, so nobody can tell whether this one is right
 	Outlier                // its price is more than GP_MAXDEVIATION from the median
 	Agrees
@@ -85,6 +85,12 @@ type Evidence struct {
 	Halted       []price.Pair // sorted; those for which this node's sources report a halt in this round
 	Running      bool         // observations are still expected
 	Complete     bool         // the node listened for as long as observations were accepted
+	// Initial holds, for a retry, the observations of the round's first attempt. Only they show that a member has no
+	// price. In a retry, such a member sends nothing, unless it happens to be retrying another pair too.
+	Initial []*consensus.Observation
+	// FirstRound is set in the node's first round. A silent member isn't absent then if the pair may have been settled
+	// before one of the two had started: if it is signed, or if the member may have found it not due.
+	FirstRound bool
 }
 
 // Judge returns the verdict for each of the pairs, which must be sorted.
@@ -98,7 +104,6 @@ func Judge(policy *consensus.Policy, e *Evidence, pairs []price.Pair) []Verdict 
 	for _, member := range slices.Compact(members) {
 		p.voters = append(p.voters, e.voter(member, pairs))
 	}
-	hasAll := !p.Open && len(e.Observations) == len(p.voters)
 
 	verdicts := make([]Verdict, len(pairs))
 	nextSigned := make([]int, len(e.Certificates))
@@ -107,27 +112,48 @@ func Judge(policy *consensus.Policy, e *Evidence, pairs []price.Pair) []Verdict 
 		v := &verdicts[k]
 		v.poll, v.index, v.Pair = p, k, pair
 		e.addOutcome(v, nextSigned)
-		v.decide(e.Running && !hasAll)
+		isEarly := e.FirstRound && (v.Signed || policy.DeviationThreshold > 0)
+		isComplete := e.Complete && !isEarly
+		hasAll := !p.Open && v.hasAllVotes()
+		v.decide((e.Running || isEarly) && !hasAll)
+		if isComplete {
+			v.markAbsent()
+		}
 		if !v.Signed && v.Priced > 0 { // under overload, nobody observes most pairs
 			v.Signers = e.bestSigners(pair)
 		}
 		if seek(e.Halted, &nextHalted, pair) && !v.Settled() {
 			v.halt()
 		}
-		v.Final = e.Complete || hasAll && (v.Signed || v.Agreeing < p.Quorum)
+		v.Final = isComplete || hasAll && (v.Signed || v.Agreeing < p.Quorum)
 	}
 	return verdicts
 }
 
 // voter returns a member's votes. Each starts with the stance for a missing price, until decide finds a price.
 func (e *Evidence) voter(member signing.Address, pairs []price.Pair) voter {
-	o, stance := &consensus.Observation{}, Pending
-	if i := slices.IndexFunc(e.Observations, func(o *consensus.Observation) bool { return o.Observer == member }); i >= 0 {
-		o, stance = e.Observations[i], NoPrice
-	} else if e.Complete {
-		stance = Absent
+	o := cmp.Or(observationBy(member, e.Observations), &consensus.Observation{})
+	v := voter{member: member, prices: pricesOf(o, pairs), stances: slices.Repeat([]Stance{Pending}, len(pairs))}
+	initial := e.Initial
+	if e.Number == 0 {
+		initial = e.Observations
 	}
-	return voter{member: member, prices: pricesOf(o, pairs), stances: slices.Repeat([]Stance{stance}, len(pairs))}
+	if first := observationBy(member, initial); first != nil {
+		for k, p := range pricesOf(first, pairs) {
+			if p.IsZero() {
+				v.stances[k] = NoPrice
+			}
+		}
+	}
+	return v
+}
+
+// observationBy returns a member's observation in a list, or nil.
+func observationBy(member signing.Address, list []*consensus.Observation) *consensus.Observation {
+	if i := slices.IndexFunc(list, func(o *consensus.Observation) bool { return o.Observer == member }); i >= 0 {
+		return list[i]
+	}
+	return nil
 }
 
 // pricesOf returns an observation's price for each of the sorted pairs, or zero where it has none.
@@ -185,6 +211,22 @@ func (e *Evidence) bestSigners(pair price.Pair) (signers []consensus.Signed) {
 		}
 	}
 	return signers
+}
+
+// hasAllVotes reports whether no member can still send a price. One that had none at first may have one in a retry.
+func (v *Verdict) hasAllVotes() bool {
+	return !slices.ContainsFunc(v.voters, func(of voter) bool {
+		return of.prices[v.index].IsZero() && (v.Number > 0 || of.stances[v.index] == Pending)
+	})
+}
+
+// markAbsent stops waiting for observations.
+func (v *Verdict) markAbsent() {
+	for i := range v.voters {
+		if stance := &v.voters[i].stances[v.index]; *stance == Pending {
+			*stance = Absent
+		}
+	}
 }
 
 // decide compares the prices. mayChange is set if more prices are expected.

@@ -15,12 +15,19 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/agreement"
 )
 
-// judge returns the verdict on one price per member. "-" means no observation, and "0" an observation without a
-// price.
+const eth = price.Pair("ETH-USD")
+
+// judge returns the verdict on one price per member.
 func judge(t *testing.T, quorum int, complete bool, prices ...string) *agreement.Verdict {
 	t.Helper()
-	policy := consensus.Policy{Interval: time.Minute, Quorum: quorum, MaxDeviation: 10_000}
-	e := agreement.Evidence{Running: !complete, Complete: complete}
+	policy, e := evidence(quorum, complete, prices)
+	return &agreement.Judge(policy, e, []price.Pair{eth})[0]
+}
+
+// evidence takes one ETH price per member. "-" means no observation, and "0" an observation without that price.
+func evidence(quorum int, complete bool, prices []string) (*consensus.Policy, *agreement.Evidence) {
+	policy := &consensus.Policy{Interval: time.Minute, Quorum: quorum, MaxDeviation: 10_000}
+	e := &agreement.Evidence{Running: !complete, Complete: complete}
 	for i, text := range prices {
 		o := &consensus.Observation{Observer: signing.Address{byte(i + 1)}, Pairs: []price.Pair{"BTC-USD", "ETH-USD"}}
 		policy.Roster = append(policy.Roster, o.Observer)
@@ -32,15 +39,30 @@ func judge(t *testing.T, quorum int, complete bool, prices ...string) *agreement
 			e.Observations = append(e.Observations, o)
 		}
 	}
-	return &agreement.Judge(&policy, &e, []price.Pair{"ETH-USD"})[0]
+	return policy, e
+}
+
+// summarize formats a verdict, starting with a letter for each member's stance.
+func summarize(v *agreement.Verdict) string {
+	letters := map[agreement.Stance]string{
+		agreement.NotAsked: ".", agreement.Pending: "p", agreement.Absent: "-", agreement.NoPrice: "0",
+		agreement.Disputed: "?", agreement.Outlier: "X", agreement.Agrees: "a",
+	}
+	var b strings.Builder
+	for _, vote := range v.Votes() {
+		b.WriteString(letters[vote.Stance])
+	}
+	fmt.Fprintf(&b, " %d agree on %s", v.Agreeing, v.Median)
+	for i, isSet := range []bool{v.Final, v.IsTie(), v.Settled(), v.Halted} {
+		if isSet {
+			b.WriteString([]string{", final", ", tie", ", settled", ", halted"}[i])
+		}
+	}
+	return b.String()
 }
 
 func TestJudgeNamesOutliersOnlyAgainstAMajority(t *testing.T) {
 	t.Parallel()
-	letters := map[agreement.Stance]string{
-		agreement.Pending: "p", agreement.Absent: "-", agreement.NoPrice: "0",
-		agreement.Disputed: "?", agreement.Outlier: "X", agreement.Agrees: "a",
-	}
 	for _, test := range []struct {
 		prices   string
 		complete bool
@@ -58,20 +80,8 @@ func TestJudgeNamesOutliersOnlyAgainstAMajority(t *testing.T) {
 		{"- - - - 100 95 95", true, "----??? 2 agree on 0, final, tie"}, // cut off together with the faulty members
 		{"- - - -", true, "---- 0 agree on 0, final"},
 	} {
-		v := judge(t, 3, test.complete, strings.Fields(test.prices)...)
-		var got strings.Builder
-		for _, vote := range v.Votes() {
-			got.WriteString(letters[vote.Stance])
-		}
-		fmt.Fprintf(&got, " %d agree on %s", v.Agreeing, v.Median)
-		if v.Final {
-			got.WriteString(", final")
-		}
-		if v.IsTie() {
-			got.WriteString(", tie")
-		}
-		if got.String() != test.want {
-			t.Errorf("%s, complete %t: got %q, want %q", test.prices, test.complete, &got, test.want)
+		if got := summarize(judge(t, 3, test.complete, strings.Fields(test.prices)...)); got != test.want {
+			t.Errorf("%s, complete %t: got %q, want %q", test.prices, test.complete, got, test.want)
 		}
 	}
 }
@@ -164,6 +174,70 @@ func TestJudgeTreatsPairsIndependently(t *testing.T) {
 			if got, want := describe(&together[k]), describe(&alone[0]); got != want {
 				t.Fatalf("%s: got %s, want %s as when judged alone", pair, got, want)
 			}
+		}
+	}
+}
+
+func TestJudgeSettlesOnlyWithAQuorumOrAHalt(t *testing.T) {
+	t.Parallel()
+	quiet := func(e *agreement.Evidence) { e.Quiet = []consensus.Quiet{{Pair: eth}} }
+	quietBTC := func(e *agreement.Evidence) { e.Quiet = []consensus.Quiet{{Pair: "BTC-USD"}} }
+	halted := func(e *agreement.Evidence) { e.Halted = []price.Pair{eth} }
+	signed := func(e *agreement.Evidence) {
+		p, _ := price.Parse("100")
+		report := &consensus.Report{Answers: []consensus.Answer{{Pair: eth, Price: p}}}
+		e.Certificates = []*consensus.Certificate{{Report: report, Pairs: []price.Pair{eth}}}
+	}
+	running := func(e *agreement.Evidence) { e.Running, e.Complete = true, false }
+	firstRound := func(e *agreement.Evidence) { e.FirstRound = true }
+	retry := func(e *agreement.Evidence) { e.Number = 1 }
+	sameAtFirst := func(e *agreement.Evidence) { e.Initial = e.Observations }
+	type facts = []func(*agreement.Evidence)
+	for name, test := range map[string]struct {
+		prices string
+		facts  facts
+		want   string
+	}{
+		"agreed but unsigned":        {"100 100 100 100", nil, "aaaa 4 agree on 100, final"},
+		"waiting for signatures":     {"100 100 100 100", facts{running}, "aaaa 4 agree on 100"},
+		"signed":                     {"100 100 100 -", facts{signed}, "aaa- 3 agree on 100, final, settled"},
+		"signed, one pending":        {"100 100 100 -", facts{signed, running}, "aaap 3 agree on 100, settled"},
+		"signed, all arrived":        {"100 100 100 0", facts{signed, running}, "aaa0 3 agree on 100, final, settled"},
+		"quiet with a quorum":        {"100 100 100 -", facts{quiet}, "aaa- 3 agree on 100, final, settled"},
+		"quiet without a quorum":     {"100 100 - -", facts{quiet}, "aa-- 2 agree on 100, final"},
+		"quiet with an outlier":      {"100 100 105 -", facts{quiet}, "aaX- 2 agree on 100, final"},
+		"halted":                     {"0 0 0 -", facts{halted}, ".... 0 agree on 0, final, settled, halted"},
+		"halted but signed":          {"0 100 100 100", facts{halted, signed}, "0aaa 3 agree on 100, final, settled"},
+		"signed in the first round":  {"100 100 100 -", facts{firstRound, signed}, "aaap 3 agree on 100, settled"},
+		"quiet in the first round":   {"100 100 100 -", facts{firstRound, quiet}, "aaap 3 agree on 100, settled"},
+		"perhaps quiet for others":   {"105 - - -", facts{firstRound, retry, quietBTC}, "?ppp 1 agree on 0"},
+		"failed in the first round":  {"100 100 - -", facts{firstRound}, "aa-- 2 agree on 100, final"},
+		"others retry another pair":  {"100 100 0 0", facts{retry}, "aa-- 2 agree on 100, final"},
+		"no price in either attempt": {"100 100 0 0", facts{retry, sameAtFirst}, "aa00 2 agree on 100, final"},
+		"a retry may bring a price":  {"100 100 0 0", facts{retry, sameAtFirst, running}, "??00 2 agree on 0"},
+	} {
+		policy, e := evidence(3, true, strings.Fields(test.prices))
+		for _, add := range test.facts {
+			add(e)
+		}
+		if len(e.Quiet) > 0 {
+			policy.DeviationThreshold = 5_000
+		}
+		if got := summarize(&agreement.Judge(policy, e, []price.Pair{eth})[0]); got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+func TestFaultSaysWhyAVoteDoesNotCount(t *testing.T) {
+	t.Parallel()
+	v := judge(t, 3, true, "100", "100", "100", "100", "103", "98", "0", "-")
+	for i, want := range []string{
+		"", "", "", "", "is 3.00% above the median", "is 2.00% below the median", "has no price for it",
+		"sent no observation",
+	} {
+		if got := v.Fault(v.Votes()[i]); got != want {
+			t.Errorf("member %d: got %q, want %q", i, got, want)
 		}
 	}
 }
