@@ -169,7 +169,7 @@ func wantUninformed(n *simulation.Network, unaware, unheard []signing.Address) {
 }
 
 // wantAlarms watches the checks for a while. Unless name is empty, that check must warn about the given node. All
-// other checks must be ok, except disk and quorum_size.
+// other checks must be ok, except disk and quorum_size, and the backlog of a node whose roster is outdated.
 func wantAlarms(
 	n *simulation.Network, nodes []*simulation.Node, length time.Duration, name string, about *simulation.Node,
 ) {
@@ -183,6 +183,7 @@ func wantAlarms(
 				case check.State == health.OK, check.Name == "quorum_size", check.Name == "disk":
 				case check.Name == name && strings.HasPrefix(check.Detail, about.Signer().Short()):
 					warned = true
+				case check.Name == "backlog" && check.State == health.Warning && name == "roster" && node == about:
 				default:
 					n.T.Fatalf("%v, node %d: check %s is %s, want ok: %s", time.Now(), node.Number, check.Name, check.State, check.Detail)
 				}
