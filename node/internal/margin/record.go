@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -63,17 +62,14 @@ func countRound(p *members.Participation, member signing.Address, verdicts []*ag
 }
 
 // Tracker reports other members that are online, but persistently disagree or send no price. The zero value is
-// ready to use, and is safe for concurrent use.
+// ready to use. It is not safe for concurrent use.
 type Tracker struct {
-	mu      sync.Mutex
 	offline map[signing.Address]time.Time // when each current member was last seen to be offline
 }
 
 // AddProblems adds the other members' persistent faults in n.Verdicts to n.Problems. It returns the pairs for which
 // this node is repeatedly an outlier, a round before the other members report that.
 func (t *Tracker) AddProblems(n *members.Network) (ownOutliers []price.Pair) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
 	offline := make(map[signing.Address]time.Time, len(n.Members))
 	suspects := suspectPairs(n)
 	for _, m := range n.Members {
