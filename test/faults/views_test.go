@@ -53,7 +53,7 @@ func (w *watcher) readPage(member *simulation.Node, pair price.Pair) pageView {
 	if len(rows) != len(w.Nodes) || !pageRound.MatchString(table) {
 		w.T.Fatalf("got no member table in %s", response.Body)
 	}
-	view := pageView{round: pageRound.FindStringSubmatch(table)[1], margin: -1, isTie: strings.Contains(table, "no majority")}
+	view := pageView{round: pageRound.FindStringSubmatch(table)[1], margin: -1, isTie: strings.Contains(table, ">disputed<")}
 	for _, row := range rows {
 		if row[2] == "outlier" {
 			view.outliers = append(view.outliers, row[1])
