@@ -16,7 +16,7 @@ const (
 	// minGap is the minimum time between snapshots, no matter how often the board is queried.
 	minGap = 100 * time.Millisecond
 	// On an overloaded node, a snapshot is slow and competes with signing. The gap is therefore gapFactor times
-	// as long as the last snapshot took, up to maxGap.
+	// as long as the last snapshot took, up to maxGap. The starved case of scripts/bench.sh cost shows the effect.
 	gapFactor = 20
 	maxGap    = 15 * time.Second
 )
