@@ -46,7 +46,8 @@
 #         recovers within 30 minutes. The base fee rises from 5 to 100 gwei, blocks require a tenth of it as a tip,
 #         and one relay is killed at the bottom. A move is a change of 0.5% in the exchanges' median. Its delay lasts
 #         until consumers read a price observed after it, or within 0.5% of one.
-# idle    Four nodes and a bootstrap node run 10-minute rounds, and are measured after six minutes.
+# idle    Four nodes and a bootstrap node run 10-minute rounds, and are measured after six minutes. The figure is
+#         anonymous memory, not RSS.
 # load    Every row is verified at the end. CPU and memory include the bootstrap node, and exclude Postgres. The two
 #         memory figures describe the first and the last third of the run.
 # cost    The quorum is three, and rounds last a second. Each node has a full journal in memory: 48 hours of generated
