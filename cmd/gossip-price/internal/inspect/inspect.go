@@ -43,8 +43,12 @@ func isStalled(r *history.Round) bool {
 	finished, open := &r.Attempts[len(r.Attempts)-2], unpriced(r)
 	isOpen := func(p history.ObservedPrice) bool { return slices.Contains(open, p.Pair) }
 	hasOpen := func(o history.Observation) bool { return slices.ContainsFunc(o.Prices, isOpen) }
-	signed := slices.ContainsFunc(finished.Proposals, func(p history.Proposal) bool { return p.Certified })
-	return !signed && (len(finished.Observations) == 0 || slices.ContainsFunc(finished.Observations, hasOpen))
+	isRelevant := len(finished.Observations) == 0 || slices.ContainsFunc(finished.Observations, hasOpen)
+	return isRelevant && !hasCertificate(finished)
+}
+
+func hasCertificate(a *history.Attempt) bool {
+	return slices.ContainsFunc(a.Proposals, func(p history.Proposal) bool { return p.Certified })
 }
 
 // unpriced returns the pairs that need a price in a round, but have none.

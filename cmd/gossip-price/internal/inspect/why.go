@@ -113,7 +113,18 @@ func selectRounds(ctx context.Context, node *api.Client, round string, query url
 	case query.Has("id"):
 		return rounds, nil
 	}
-	return []history.Round{*latestRound(rounds)}, nil
+	latest := latestRound(rounds)
+	if latest != &rounds[0] && query.Has("pair") {
+		// One pair's view omits the retries in which nobody observed it, so it can't show that they failed.
+		var whole history.Round
+		if err := node.Get(ctx, fmt.Sprint("/v1/rounds/", uint64(rounds[0].Round)), nil, &whole); err != nil {
+			return nil, err
+		}
+		if isStalled(&whole) {
+			latest = &rounds[0]
+		}
+	}
+	return []history.Round{*latest}, nil
 }
 
 // fetchNetwork returns the node's view of its members, which is empty if the node doesn't provide it.
@@ -138,8 +149,17 @@ func explain(r *history.Round, network *members.Network, isLatest bool) string {
 	fmt.Fprintf(&b, "Round %d, %s%s\n", r.Round, input.FormatTime(r.RoundTime.Time), running)
 	writePrices(&b, r, network.Names)
 	detailed := detailedPairs(r)
+	omitted := 0
 	for i := range r.Attempts {
-		explainAttempt(&b, r, &r.Attempts[i], detailed, network.Names)
+		// Failed retries are much alike. The last one may have only just begun, so the one before it is shown too.
+		if a := &r.Attempts[i]; i == 0 || i >= len(r.Attempts)-2 || hasCertificate(a) {
+			explainAttempt(&b, r, a, detailed, network.Names)
+		} else {
+			omitted++
+		}
+	}
+	if omitted > 0 {
+		fmt.Fprintf(&b, "\nUse --json to see %s that signed nothing.\n", global.Plural(omitted, "more attempt"))
 	}
 	// An earlier round that was signed may have had other members, and the journal keeps only some observations.
 	if isLatest || len(unpriced(r)) > 0 {
