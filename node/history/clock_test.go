@@ -121,3 +121,15 @@ func TestQuietRoundReplacesFutureLastRound(t *testing.T) {
 		t.Error("Stale = false after three rounds without a quorum, want true")
 	}
 }
+
+// The journal's rounds are shown in full, even if the clock has been set back to before some of them.
+func TestFromCertificatesKeepsFutureRounds(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, eth)
+	_, earlier := n.run(t, first, n.all("3000")...)
+	_, later := n.run(t, first+30, n.all("3001")...)
+	rounds := history.FromCertificates(n.policy, append(later, earlier...), nil, at(first, 0))
+	if len(rounds) != 2 {
+		t.Errorf("got %d rounds, want 2", len(rounds))
+	}
+}

@@ -76,7 +76,8 @@ const maxObserved = 40_000
 func FromCertificates(
 	policy consensus.Policy, list []*consensus.Certificate, stored []StoredPrice, now time.Time,
 ) []Round {
-	h := NewWithClock(policy, signing.Address{}, func() time.Time { return now })
+	// To a History that starts after every round, no round is in the future, and no member is known to be absent.
+	h := NewWithClock(policy, signing.Address{}, consensus.Round(1<<40).Start)
 	h.Certified(list)
 	h.Stored(stored)
 	return h.Rounds(nil, Query{}, now)
