@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -85,8 +84,6 @@ type fetchStatus struct {
 
 	mu        sync.Mutex // guards the fields below
 	last      health.Source
-	round     consensus.Round     // of the last fetch
-	priced    []price.Pair        // the pairs whose last fetch in that round returned a price
 	synthetic map[price.Pair]bool // bounded by the node's pairs
 }
 
@@ -133,17 +130,8 @@ func (s *fetchStatus) recordRequest(name string, err error) {
 func (s *fetchStatus) recordFetch(f fetchResult, result health.Source) {
 	s.mu.Lock()
 	before := s.last
-	isRetry := f.attempt.Number > 0 && f.attempt.Round == s.round
-	if isRetry || len(f.responses) == 0 { // assume that demo mode hasn't changed
+	if f.attempt.Number > 0 || len(f.responses) == 0 { // assume that demo mode hasn't changed
 		result.Recorded = result.Recorded || before.Recorded
-	}
-	if !isRetry {
-		s.round, s.priced = f.attempt.Round, s.priced[:0]
-	}
-	s.priced = slices.DeleteFunc(s.priced, f.requested)
-	result.Prices += len(s.priced)
-	for i := range f.quotes {
-		s.priced = append(s.priced, f.quotes[i].Pair)
 	}
 	s.last = keepMissing(result, before, f)
 	s.mu.Unlock()

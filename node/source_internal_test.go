@@ -43,25 +43,16 @@ func TestPairStaysMissingUntilItIsFetchedAgain(t *testing.T) {
 	}
 }
 
-// The first attempt gets replayed prices for A and B. The retries for A fail once, and then succeed.
-func TestRetryKeepsTheOtherPairsFetchResults(t *testing.T) {
+// Only B's price is replayed, and only A is retried.
+func TestRetryKeepsDemoMode(t *testing.T) {
 	t.Parallel()
 	status := &fetchStatus{log: slog.New(slog.DiscardHandler)}
 	both := []price.Pair{"A-USD", "B-USD"}
-	quotes := []price.Quote{{Pair: both[0]}, {Pair: both[1]}}
-	for number, step := range []struct {
-		fetch  fetchResult
-		result health.Source
-		want   int
-	}{
-		{fetchResult{pairs: both, responses: quotes, quotes: quotes}, health.Source{Prices: 2, Recorded: true}, 2},
-		{fetchResult{pairs: both[:1], responses: quotes[:1]}, health.Source{Missing: both[:1]}, 1},
-		{fetchResult{pairs: both[:1], responses: quotes[:1], quotes: quotes[:1]}, health.Source{Prices: 1}, 2},
-	} {
-		step.fetch.attempt = consensus.Attempt{Round: 600, Number: uint64(number)}
-		status.recordFetch(step.fetch, step.result)
-		if got := status.result(); got.Prices != step.want || !got.Recorded {
-			t.Errorf("attempt %d: got %+v, want %d recorded prices", number, got, step.want)
-		}
+	responses := []price.Quote{{Pair: both[0]}, {Pair: both[1]}}
+	status.recordFetch(fetchResult{pairs: both, responses: responses}, health.Source{Recorded: true})
+	retry := fetchResult{attempt: consensus.Attempt{Number: 1}, pairs: both[:1], responses: responses[:1]}
+	status.recordFetch(retry, health.Source{})
+	if !status.isReplay() {
+		t.Error("the retry ended demo mode, want it to last until the next round")
 	}
 }

@@ -23,3 +23,13 @@ func TestRemedyIgnoresAHaltedSource(t *testing.T) {
 		t.Errorf("got the remedy %q, want it to contain %q", got, want)
 	}
 }
+
+// The latest fetch was a retry for one of two pairs.
+func TestPriceCheckCountsPairsThatWereNotRetried(t *testing.T) {
+	t.Parallel()
+	s := healthySnapshot()
+	s.Source.Prices = 1
+	if got, want := health.Judge("price", s).Detail, "2 prices fetched"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

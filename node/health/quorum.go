@@ -255,6 +255,8 @@ func checkClock(s *Snapshot) result {
 func checkPrice(s *Snapshot) result {
 	source := &s.Source
 	halted, overruled := s.haltedPairs()
+	// A retry or an overloaded node fetches only some of the pairs.
+	fetched := max(source.Prices, len(s.Policy.Pairs)-len(source.Missing)-len(s.Halts))
 	switch {
 	case !s.term().Has(s.Self) && s.Policy.JoinRound(s.Self, s.Now) == 0:
 		return ok("this node is not a member, so it needs no price source")
@@ -266,14 +268,12 @@ func checkPrice(s *Snapshot) result {
 		return warning("no price for %s: this node's sources report a halt, but other members still price it",
 			Named(overruled, ", ")).withRemedy("If that persists, compare halt_if in GP_FEEDS with the source's response.")
 	case len(source.Missing) == 0 && len(halted) > 0:
-		return ok("%s fetched; halted: %s", global.Plural(source.Prices, "price"), Named(halted, ", "))
+		return ok("%s fetched; halted: %s", global.Plural(fetched, "price"), Named(halted, ", "))
 	case len(source.Missing) == 0:
-		return ok("%s fetched", global.Plural(source.Prices, "price"))
+		return ok("%s fetched", global.Plural(fetched, "price"))
 	}
 	missing := Named(source.Missing, ", ")
 	cause, remedy := explainMissing(source)
-	// A round's later attempts fetch only the pairs that are still missing.
-	fetched := max(source.Prices, len(s.Policy.Pairs)-len(source.Missing)-len(s.Halts))
 	if fetched == 0 {
 		return failing("no price for %s: %s", missing, cause).withRemedy(remedy)
 	}
