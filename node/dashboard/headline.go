@@ -9,14 +9,16 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
+	"github.com/gossip-price/gossip-price/node/internal/margin"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
 // withPrices rewrites the headline to say which pairs get no prices, which is what visitors want to know first.
 // Health checks wait for a fault to persist, so withPrices also looks at the margins. latest has every pair.
-func (c checks) withPrices(latest []history.Latest, selected price.Pair, d *diagnosis) checks {
+func (c checks) withPrices(latest []history.Latest, selected price.Pair, n *members.Network) checks {
 	var halted, overdue []price.Pair
-	var ages []int64 // of the overdue prices
+	var ages []time.Duration // of the overdue pairs that have a price
 	for i := range latest {
 		switch l := &latest[i]; {
 		case l.Halted:
@@ -24,24 +26,29 @@ func (c checks) withPrices(latest []history.Latest, selected price.Pair, d *diag
 		case l.Price.IsZero():
 			overdue = append(overdue, l.Pair)
 		case l.Stale:
-			overdue, ages = append(overdue, l.Pair), append(ages, l.Age)
+			overdue, ages = append(overdue, l.Pair), append(ages, time.Duration(l.Age)*time.Millisecond)
 		}
 	}
 	affected := slices.Clone(overdue)
-	for _, v := range d.stalled {
-		affected = append(affected, v.Pair)
+	weakest := cmp.Or(n.Margin, new(members.Margin))
+	for _, v := range margin.Current(n) {
+		if weakest.Failures < 0 && margin.Weakest(n, []*agreement.Verdict{v}).Failures < 0 {
+			affected = append(affected, v.Pair)
+		}
 	}
 	slices.Sort(affected)
 	affected = slices.Compact(affected)
 
-	if c.State == health.OK && (len(affected) > 0 || cmp.Or(d.network.Margin, new(members.Margin)).Excluded > 0) {
+	if c.State == health.OK && (len(affected) > 0 || weakest.Excluded > 0) {
 		c.State, c.Headline = health.Warning, "Degraded"
 	}
 	switch {
 	case len(affected) > len(overdue):
 		c.Headline = "No quorum for " + describePairs(affected, len(latest))
+	case len(ages) > 0:
+		c.Headline = "No new price for " + describePairs(overdue, len(latest)) + " in " + formatDuration(slices.Min(ages))
 	case len(overdue) > 0:
-		c.Headline = describeOverdue(overdue, len(latest), ages)
+		c.Headline = "No price yet for " + describePairs(overdue, len(latest))
 	case slices.Equal(halted, []price.Pair{selected}):
 		c.Headline += ". " + string(selected) + " is halted"
 	case slices.Contains(halted, selected):
@@ -52,22 +59,6 @@ func (c checks) withPrices(latest []history.Latest, selected price.Pair, d *diag
 		c.Headline += ", but prices are still being signed"
 	}
 	return c
-}
-
-// describeOverdue returns the headline for pairs that need a new price. ages, in milliseconds, omits the pairs
-// that never had one.
-func describeOverdue(pairs []price.Pair, total int, ages []int64) string {
-	switch {
-	case len(ages) == 0 && len(pairs) == total:
-		return "No price yet"
-	case len(ages) == 0:
-		return "No price yet for " + describePairs(pairs, total)
-	}
-	age := formatDuration(time.Duration(slices.Min(ages)) * time.Millisecond)
-	if len(pairs) == 1 {
-		return fmt.Sprintf("No new %s price for %s", pairs[0], age)
-	}
-	return fmt.Sprintf("No new price for %s in %s", describePairs(pairs, total), age)
 }
 
 func describePairs(pairs []price.Pair, total int) string {

@@ -20,7 +20,7 @@ type memberTable struct {
 	Round   time.Time
 	Rows    []memberRow
 	Sources *history.PairSources // this node's; nil if unknown
-	Margin  *members.Margin      // nil if unknown, or if a problem already explains the lost quorum
+	Margin  *members.Margin      // nil if unknown, or if a problem already reports the lost quorum
 }
 
 type memberRow struct {

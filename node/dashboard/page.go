@@ -35,7 +35,7 @@ type bootstrapPage struct {
 func newBootstrapPage(n api.Checker, text []string, f frame) *bootstrapPage {
 	f.Title = "gossip-price bootstrap node"
 	f.Time = time.Now().UTC()
-	return &bootstrapPage{frame: f, Health: newChecks(n.Checks(), new(diagnosis), false, f.Time), Text: text}
+	return &bootstrapPage{frame: f, Health: newChecks(n.Checks(), false, f.Time), Text: text}
 }
 
 // unknownPairPage is the data for the "unknown.html" template in frame.html.
@@ -91,8 +91,8 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedDat
 	online := countOnline(&network)
 	all := latestPrices(n)
 	latest := all[slices.Index(n.Pairs(), v.pair)]
-	results, causes := n.Checks(), newDiagnosis(&network)
-	status := newChecks(results, causes, recorded, now).withPrices(all, v.pair, causes)
+	results := n.Checks()
+	status := newChecks(results, recorded, now).withPrices(all, v.pair, &network)
 
 	limit := chartRounds
 	if stored.prices != nil {
@@ -105,7 +105,7 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedDat
 	current := newPriceView(latest, n.MadeUp(v.pair), format, &policy, now)
 	tables := roundTables{v.pair, format, &network}
 	table := tables.memberTable(rounds)
-	if table.Margin != nil && table.Margin.Failures < 0 && causes.explainsLostQuorum(results) {
+	if table.Margin != nil && table.Margin.Failures < 0 && slices.ContainsFunc(results, reportsLostQuorum) {
 		table.Margin = nil
 	}
 

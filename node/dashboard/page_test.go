@@ -91,12 +91,12 @@ func TestPageTextReflectsNodeState(t *testing.T) {
 			"All 4 online members are connected to each other.", "9 health checks passed",
 		}, []string{"Recorded", "Demo mode", "missing", "pairs"}},
 		"sick": {unhealthy(t, 4), "/", []string{
-			"No new BTC-USD price for 43 min. 3 of 4 members online.", "connection refused", "Check that the database of GP_DATABASEURL runs",
+			"No new price for BTC-USD in 43 min. 3 of 4 members online.", "connection refused", "Check that the database of GP_DATABASEURL runs",
 			"for 47 min", "Stale. Updated 43 min ago", "2 of 4 observations agree, 3 are needed", "outlier",
 			"attempt 1, 12:00:30Z", "3 of 4", "2 of 3 possible connections", "last seen 47 min ago",
 			"GP_FLUSHINTERVAL is 1m0s, here 30s", "−41.0 s", "5 pending (oldest 41 min)",
 		}, []string{"Healthy"}},
-		"new":    {fresh(t), "/", []string{"No price yet.", "no price yet", "No rounds yet", "never seen"}, nil},
+		"new":    {fresh(t), "/", []string{"No price yet for all 2 pairs.", "no price yet", "No rounds yet", "never seen"}, nil},
 		"replay": {replayed, "/", []string{"Demo mode: recorded prices.", "Healthy"}, []string{"live_prices"}},
 		"broken": {broken, "/?chart=day", []string{"Failed to load rounds", "the database is unavailable"}, nil},
 		"quiet": {quiet(t), "/", []string{

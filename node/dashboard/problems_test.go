@@ -10,7 +10,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
-	"github.com/gossip-price/gossip-price/node/members"
 )
 
 func warns(name, detail string) health.Check { return health.New(name, health.Warning, detail) }
@@ -70,12 +69,6 @@ func TestConsequencesAreListedUnderTheirCause(t *testing.T) {
 	failingSource := warns("sources", "kraken has been failing for 5 rounds: HTTP 500")
 	outlier := warns("safety_margin", "op4 is an outlier")
 	database := []health.Check{fails("store", "the database is unreachable"), fails("backlog", "9 prices pending")}
-	blame := func(f *fake, member int) *fake {
-		f.network.Problems = []members.Problem{{Kind: members.Outlier, Members: f.policy.Roster[member:][:1]}}
-		return f
-	}
-	mixed := withoutQuorum(t, "100", "100", "105", "105")
-	mixed.unobserved = []price.Pair{"C01-USD"}
 	for name, test := range map[string]struct {
 		node       *fake
 		checks     []health.Check
@@ -89,7 +82,19 @@ func TestConsequencesAreListedUnderTheirCause(t *testing.T) {
 			[]string{"failing peers quorum_possible quorum_reached members_heard"},
 			false,
 		},
+		"not a member": {
+			twoOffline(t),
+			[]health.Check{fails("peers", "no peers are connected"), warns("membership", "this node is not a member")},
+			[]string{"failing membership quorum_possible quorum_reached peers members_heard"},
+			false,
+		},
 		"database down": {healthy(t, 4, 1), database, []string{"failing store backlog"}, true},
+		"missed roster change": {
+			healthy(t, 4, 1),
+			[]health.Check{fails("backlog", "this node stores no prices"), warns("roster", "op2 is missing a change")},
+			[]string{"failing roster backlog"},
+			true,
+		},
 		"two offline and database down": {
 			twoOffline(t), database,
 			[]string{"failing members_heard quorum_possible quorum_reached", "failing store backlog"},
@@ -101,32 +106,11 @@ func TestConsequencesAreListedUnderTheirCause(t *testing.T) {
 			[]string{"warning sources quorum_reached price"},
 			false,
 		},
-		"another source is frozen": {
-			withoutQuorum(t, "", "", "", ""),
-			[]health.Check{stalled, noPrice, warns("sources", "gemini is frozen")},
-			[]string{"warning price quorum_reached", "warning sources"},
-			false,
-		},
-		"this node's missing price is of another pair": {
-			withoutQuorum(t, "100", "100", "105", "105"),
-			[]health.Check{stalled, warns("price", "no price for ETH-USD")},
-			[]string{"warning quorum_reached", "warning price"},
-			false,
-		},
-		"pairs fail for different reasons": {
-			mixed, []health.Check{stalled, noPrice}, []string{"warning quorum_reached", "warning price"}, true,
-		},
 		"the checks haven't noticed yet": {withoutQuorum(t, "100", "100", "105", "105"), nil, nil, true},
 		"members disagree": {
-			blame(withoutQuorum(t, "100", "100", "", "105"), 3),
+			withoutQuorum(t, "100", "100", "", "105"),
 			[]health.Check{stalled, outlier},
 			[]string{"warning safety_margin quorum_reached"},
-			false,
-		},
-		"the outlier is of another pair": {
-			blame(withoutQuorum(t, "", "100", "", "100"), 3),
-			[]health.Check{stalled, outlier},
-			[]string{"warning quorum_reached", "warning safety_margin"},
 			false,
 		},
 		"one offline member costs no quorum": {
@@ -145,8 +129,10 @@ func TestConsequencesAreListedUnderTheirCause(t *testing.T) {
 			t.Errorf("%s: the member table has a verdict = %t, want %t", name, got, test.hasVerdict)
 		}
 		for _, c := range test.node.checks {
-			if !strings.Contains(words(html), c.Remedy) {
-				t.Errorf("%s: the remedy of %s is missing, want %q", name, c.Name, c.Remedy)
+			finding, _, _ := strings.Cut(c.Detail, ": ")
+			if text := strings.ToLower(words(html)); !strings.Contains(text, strings.ToLower(c.Remedy)) ||
+				!strings.Contains(text, strings.ToLower(finding)) {
+				t.Errorf("%s: want the finding %q of %s, and its remedy %q", name, finding, c.Name, c.Remedy)
 			}
 		}
 	}
@@ -157,9 +143,9 @@ func TestHeadlineNamesEveryAffectedPair(t *testing.T) {
 	for want, states := range map[string]string{
 		"No new price for all 3 pairs in 30 min":                     "stale stale stale",
 		"No new price for 2 of 3 pairs (C01-USD, C02-USD) in 31 min": "fresh stale stale",
-		"No new C02-USD price for 32 min":                            "halted fresh stale",
+		"No new price for C02-USD in 32 min":                         "halted fresh stale",
 		"No price yet for C01-USD":                                   "fresh none fresh",
-		"No price yet":                                               "none none none",
+		"No price yet for all 3 pairs":                               "none none none",
 		"Healthy. BTC-USD is halted":                                 "halted fresh fresh",
 		"Healthy. Prices are halted for all 3 pairs":                 "halted halted halted",
 		"Healthy": "fresh halted fresh",
