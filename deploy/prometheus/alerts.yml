@@ -585,7 +585,7 @@ groups:
           summary: 'A node has an outdated or invalid roster'
           description: >-
             A node's roster is outdated or can't be loaded. A node that misses a roster change stops storing
-            prices.
+            prices, and may stop signing.
           action: >-
             Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_check{job=%q,network=%q,name=~'roster'})" $labels.job $labels.network | query }}{{

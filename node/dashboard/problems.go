@@ -90,6 +90,7 @@ func likelyCauses(check string) []string {
 		"members_heard":   {"peers"},
 		"quorum_possible": {"peers", "members_heard"},
 		"quorum_reached":  {"quorum_possible", "signer", "price", "own_prices", "safety_margin"},
+		"own_prices":      {"settings_agree"},
 		"price":           {"sources"},
 		"backlog":         {"store", "outbox", "roster"},
 	}[check]

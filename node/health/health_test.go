@@ -628,3 +628,38 @@ func TestRemedyForDifferentSettingsCoversFeedsFile(t *testing.T) {
 		}
 	}
 }
+
+// The status page shows a detail up to its first colon as the heading, so that part must cover everything listed.
+func TestHeadingOfDetailCoversAllCulprits(t *testing.T) {
+	t.Parallel()
+	s := healthySnapshot()
+	for _, name := range []string{"alpha", "beta"} {
+		text := name + " has different settings: GP_PAIRS is A-USD (B-USD on this node)"
+		s.Network.Problems = append(s.Network.Problems, members.Problem{Kind: members.Settings, Text: text})
+	}
+	s.Sources = []history.SourceState{
+		{Source: "coinbase", Rounds: 3, Problem: "no price: status 503"},
+		{Source: "kraken", Rounds: 3, Problem: "no price: status 503"},
+	}
+	for check, want := range map[string]string{
+		"settings_agree": "this node's settings differ from those of several others",
+		"sources":        "2 sources have problems (coinbase, kraken)",
+	} {
+		if got, _, _ := strings.Cut(health.Judge(check, s).Detail, ": "); got != want {
+			t.Errorf("%s: got heading %q, want %q", check, got, want)
+		}
+	}
+}
+
+// A source that serves one pair must not look like the reason why the others have no price.
+func TestPriceCheckNamesThePairThatItExplains(t *testing.T) {
+	t.Parallel()
+	s := healthySnapshot()
+	failure := errors.New("status 503")
+	quote := price.Quote{Pair: "BTC-USD", Err: failure, Sources: []price.SourcePrice{{Source: "fund", Err: failure}}}
+	s.Source = health.SourceOf(&s.Policy, s.Now, s.Policy.Pairs, []price.Quote{quote}, nil)
+	const want = "no price for BTC-USD, ETH-USD: for BTC-USD, fund: status 503"
+	if got := health.Judge("price", s).Detail; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -68,6 +68,9 @@ func checkProblems(kinds ...members.Kind) func(*Snapshot) result {
 // checkSettingsAgree has its own advice for a shared feeds file, of which the config command prints only the path.
 func checkSettingsAgree(s *Snapshot) result {
 	v := checkProblems(members.Settings)(s)
+	if strings.Count(v.detail, " has different settings") > 1 { // naming only the first would blame it
+		v.detail = "this node's settings differ from those of several others: " + v.detail
+	}
 	if strings.Contains(v.detail, "GP_SHAREDFEEDS") {
 		return v.withAdvice("The nodes started with different feeds files, so their prices may disagree.",
 			"Have every member accept the latest feeds file and settings with 'org join', and then restart its node.")
@@ -119,7 +122,7 @@ func rosterRules() []Rule {
 		Worst:       Warning,
 		evaluate:    checkRoster,
 		onBootstrap: true,
-		Meaning:     "A node that misses a roster change stops storing prices and may serve stale ones.",
+		Meaning:     "A node that misses a roster change stops storing prices, and may stop signing.",
 		Remedy:      "Install the latest roster file on every node. No restart is needed.",
 	}}
 }
@@ -137,10 +140,12 @@ func checkRoster(s *Snapshot) result {
 	})
 	if isOutdated {
 		return v.withAdvice(
-			"Once the change takes effect, this node stops storing prices and may serve stale ones.",
-			"Install the latest roster file on this node (with 'org join', if you used it to set up the node)."+ifCanceled)
+			"Once the change takes effect, this node stops storing prices, and may stop signing and serve stale ones.",
+			"Install the latest roster file on this node. If you set it up with 'org join', get the new directory "+
+				"from another operator and run that again."+ifCanceled)
 	}
-	return v.withRemedy("Install the latest roster file on the listed members." + ifCanceled)
+	return v.withRemedy("Install the latest roster file on the listed members. Until then, don't stop other nodes, " +
+		"because the safety margin still counts those members." + ifCanceled)
 }
 
 // unlessInGrace suppresses a check during the roster grace period, so that a roster change raises at most one

@@ -217,7 +217,7 @@ func checkOwnPrices(s *Snapshot) result {
 		return warning("this node's prices are outliers: repeatedly more than %s from the median for %s",
 			global.Percent(s.Policy.MaxDeviation, -1), Named(own.Far, ", ")).withAdvice(
 			"This node disagrees with the network, so it doesn't help these pairs reach a quorum.",
-			"Compare GP_SOURCES with the other nodes. 'gossip-price why latest' shows each source's price.")
+			"Compare GP_SOURCES and GP_FEEDS with the other nodes. 'gossip-price why latest' shows each source's price.")
 	case own.Rounds < minCompared:
 		return ok("too early to compare: %s so far", global.Plural(own.Rounds, "round"))
 	case 2*own.Missing > own.Rounds:
@@ -288,8 +288,11 @@ func explainMissing(source *Source) (cause, remedy string) {
 	}
 	if err, isQuote := errors.AsType[*quoteError](source.Err); isQuote {
 		remedy = err.remedy
+		if len(source.Missing) > 1 { // the other pairs may have other sources
+			cause = fmt.Sprintf("for %s, ", source.Missing[0])
+		}
 	}
-	return source.Err.Error(), remedy
+	return cause + source.Err.Error(), remedy
 }
 
 // checkSources warns about sources that are frozen, or that have failed or been outliers for missedRounds
@@ -340,8 +343,11 @@ func checkSources(s *Snapshot) result {
 	if len(details) == 0 {
 		return ok("%s, no persistent problems%s", global.Plural(len(s.Sources), "source"), limited)
 	}
-	return warning("%s", strings.Join(details, "; ")).
-		withAdvice(strings.Join(meanings, " "), strings.Join(slices.Compact(remedies), " "))
+	detail := strings.Join(details, "; ")
+	if names = slices.Compact(slices.Sorted(slices.Values(names))); len(names) > 1 {
+		detail = fmt.Sprintf("%d sources have problems (%s): %s", len(names), Named(names, ", "), detail)
+	}
+	return warning("%s", detail).withAdvice(strings.Join(meanings, " "), strings.Join(slices.Compact(remedies), " "))
 }
 
 // devnetNetwork is the network name that the devnet command uses. A devnet ignores GP_PRICEURL.
