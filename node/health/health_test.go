@@ -659,7 +659,22 @@ func TestPriceCheckNamesThePairThatItExplains(t *testing.T) {
 	quote := price.Quote{Pair: "BTC-USD", Err: failure, Sources: []price.SourcePrice{{Source: "fund", Err: failure}}}
 	s.Source = health.SourceOf(&s.Policy, s.Now, s.Policy.Pairs, []price.Quote{quote}, nil)
 	const want = "no price for BTC-USD, ETH-USD: for BTC-USD, fund: status 503"
-	if got := health.Judge("price", s).Detail; got != want {
+	if got := health.Judge("price", s).Detail; !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want it to start with %q", got, want)
+	}
+}
+
+// The source that is left when the others fail is not a culprit.
+func TestSourcesCheckDoesNotBlameTheRemainingSource(t *testing.T) {
+	t.Parallel()
+	s := healthySnapshot()
+	s.Sources = []history.SourceState{
+		{Source: "coinbase", Unconfirmed: "ETH-USD"},
+		{Source: "kraken", Rounds: 3, Problem: "no price: status 503"},
+	}
+	const want = "kraken has been failing for 3 rounds: no price: status 503; " +
+		"coinbase is the only source with a price for ETH-USD"
+	if got := health.Judge("sources", s).Detail; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

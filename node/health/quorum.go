@@ -327,6 +327,10 @@ func checkSources(s *Snapshot) result {
 				source.Source, global.Plural(source.NotAsked, "pair"))
 		}
 	}
+	heading := "" // leaves out the sources that are reported below, because those still work
+	if len(names) > 1 {
+		heading = fmt.Sprintf("%d sources have problems (%s): ", len(names), Named(names, ", "))
+	}
 	var remedies []string
 	if len(names) > 0 {
 		remedies = append(remedies, fmt.Sprintf("'gossip-price why latest' shows each source's response. "+
@@ -343,11 +347,8 @@ func checkSources(s *Snapshot) result {
 	if len(details) == 0 {
 		return ok("%s, no persistent problems%s", global.Plural(len(s.Sources), "source"), limited)
 	}
-	detail := strings.Join(details, "; ")
-	if names = slices.Compact(slices.Sorted(slices.Values(names))); len(names) > 1 {
-		detail = fmt.Sprintf("%d sources have problems (%s): %s", len(names), Named(names, ", "), detail)
-	}
-	return warning("%s", detail).withAdvice(strings.Join(meanings, " "), strings.Join(slices.Compact(remedies), " "))
+	return warning("%s%s", heading, strings.Join(details, "; ")).
+		withAdvice(strings.Join(meanings, " "), strings.Join(slices.Compact(remedies), " "))
 }
 
 // devnetNetwork is the network name that the devnet command uses. A devnet ignores GP_PRICEURL.
