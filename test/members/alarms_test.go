@@ -53,15 +53,17 @@ func isIgnorable(c health.Check) bool {
 		c.Name == "quorum_size" && strings.Contains(c.Detail, "3 of 5")
 }
 
-// expectation allows a single warning, which must name the faulty node and no other.
+// expectation allows a single warning, which must name the faulty node and no other. A node with an outdated roster
+// also warns that it stores nothing.
 type expectation struct {
 	fault  fault
 	faulty string // its name in the roster
 }
 
-func (e expectation) check(alarms []health.Check) error {
+func (e expectation) check(isLate bool, alarms []health.Check) error {
 	for _, c := range alarms {
-		if !e.allows(c) {
+		storesNothing := isLate && c.Name == "backlog" && c.State == health.Warning
+		if !e.allows(c) && !storesNothing {
 			return fmt.Errorf("check %s is %s, want ok: %s", c.Name, c.State, c.Detail)
 		}
 	}

@@ -68,7 +68,7 @@ func (r *reader) readChecks(ctx context.Context) error {
 		return err
 	}
 	r.seen.countChecks(len(alarms))
-	return r.expected.check(alarms)
+	return r.expected.check(r.late, alarms)
 }
 
 func (r *reader) readPrice(ctx context.Context, pair string) error {
