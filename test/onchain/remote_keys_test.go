@@ -48,7 +48,7 @@ func TestRemoteKeysSignAndRecoverFromOutage(t *testing.T) {
 		}
 		n.awaitPush()
 		key.SetDelay(signerLatency)
-		t.Log(n.awaitSigner(node, health.OK))
+		t.Log(n.awaitSigner(node, health.OK, health.Warning)) // it warns for the next 16 signatures, or if it is slow
 		n.awaitReady(node)
 		if metrics, _ := node.Get("/metrics"); !regexp.MustCompile(`signer_seconds_count{result="failed"} [1-9]`).MatchString(metrics) {
 			t.Errorf("node %d counts no failed signatures in signer_seconds_count, want at least one", node.Number)
@@ -147,15 +147,15 @@ func (n *remoteNetwork) awaitReady(node *cluster.Process) {
 	})
 }
 
-// awaitSigner waits for a state of a node's signer check, and returns its detail.
-func (n *remoteNetwork) awaitSigner(node *cluster.Process, want health.State) (detail string) {
+// awaitSigner waits for one of the states of a node's signer check, and returns its detail.
+func (n *remoteNetwork) awaitSigner(node *cluster.Process, want ...health.State) (detail string) {
 	cluster.Eventually(n.t, time.Minute, fmt.Sprintf("node %d's signer is %s", node.Number, want), func() bool {
 		var response struct{ Checks []health.Check }
 		body, _ := node.Get("/v1/checks")
 		_ = json.Unmarshal([]byte(body), &response) // the caller retries
 		return slices.ContainsFunc(response.Checks, func(c health.Check) bool {
 			detail = c.Detail
-			return c.Name == "signer" && c.State == want
+			return c.Name == "signer" && slices.Contains(want, c.State)
 		})
 	})
 	return detail
