@@ -103,6 +103,7 @@ func TestAdviceMatchesCause(t *testing.T) {
 			"database's load": func(s *snapshot) { s.Backlog.Due = now().Add(-time.Hour) },
 			"latest roster": func(s *snapshot) {
 				s.Backlog.Due, s.Network.Roster.Outvoted = now().Add(-time.Hour), true
+				problem(members.OtherRoster, 0, 0)(s)
 			},
 			"store check":  func(s *snapshot) { s.Backlog.Due, s.Store = now().Add(-time.Hour), syscall.EIO },
 			"outbox check": func(s *snapshot) { s.Backlog.Due, s.Outbox = now().Add(-time.Hour), syscall.EIO },

@@ -76,6 +76,7 @@ func TestBacklogOfOutvotedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode()
 		n.Backlog = health.Backlog{Waiting: 1, Due: time.Now(), Stored: time.Now()}
+		problem(members.OtherRoster, 0, 0)(&n.Snapshot)
 		for i, phase := range []struct {
 			length   time.Duration
 			outvoted bool
@@ -96,11 +97,16 @@ func TestBacklogOfOutvotedNode(t *testing.T) {
 	})
 }
 
-// An outvoted node may have nothing pending, because it rejects the prices that the new members signed.
+// An outvoted node may have nothing pending, because it rejects the prices that the new members signed. A node that
+// is joining or has left can be outvoted by the one outdated member that it hears, and then reports no roster problem.
 func TestOutvotedNodeWithoutPendingPricesWarns(t *testing.T) {
 	t.Parallel()
 	s := healthySnapshot()
 	s.Network.Roster.Outvoted, s.Backlog = true, health.Backlog{}
+	if got := health.Judge("backlog", s); got.State != health.OK {
+		t.Errorf("without a roster problem: got %+v, want ok", got)
+	}
+	problem(members.OtherRoster, 0, 0)(&s)
 	if got := health.Judge("backlog", s); got.State != health.Warning || !strings.Contains(got.Detail, "stores no prices") {
 		t.Errorf("got %+v, want a warning that the node stores no prices", got)
 	}

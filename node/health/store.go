@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/members"
 )
 
 // storeRules check a signed price's path through the journal to the database.
@@ -112,9 +113,10 @@ func checkRows(s *Snapshot) result {
 }
 
 // checkBacklog reports whether this node is storing prices. An outvoted node isn't (rule 9.5), even if none is
-// pending, because it may be rejecting the prices that the new members sign.
+// pending, because it may be rejecting the prices that the new members sign. That counts only along with a roster
+// problem, because a node that is joining or has left can be outvoted briefly by the few members that it hears.
 func checkBacklog(s *Snapshot) result {
-	if !s.Network.Roster.Outvoted {
+	if !s.Network.Roster.Outvoted || checkProblems(members.OtherRoster)(s).state == OK {
 		return unlessInGrace(checkOverdue)(s)
 	}
 	overdue := checkOverdue(s)
