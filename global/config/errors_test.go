@@ -242,7 +242,7 @@ func FuzzLoad(f *testing.F) {
 	settings := config.Settings()
 	for i, s := range settings {
 		f.Add(uint(i), s.Default)
-		for _, value := range []string{"-1", "1e9", "/ip4/1.2.3.4/tcp/1", "a,b,,", "postgres://u:hunter2@h/d", "0x" + strings.Repeat("0", 64), "5%", "10m"} {
+		for _, value := range []string{"-1", "1e9", "/ip4/1.2.3.4/tcp/1", "a,b,,", "postgres://u:hunter2@h/d", "0x" + strings.Repeat("0", 64), "5%", "10m", "true"} {
 			f.Add(uint(i), value)
 		}
 	}

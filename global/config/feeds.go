@@ -33,7 +33,10 @@ func (p *parser) readFeeds(r *raw, c *Config) {
 		p.feedProblems = formatProblems("", feeds.Check(c.feedSettings(false)))
 	case c.FeedsFile != "":
 		text, err := readTextFile(c.FeedsFile, feeds.MaxSize)
-		if err != nil {
+		if err != nil && c.SharedFeeds { // the operator didn't set GP_FEEDS
+			p.reject(&r.SharedFeeds, fmt.Errorf("read %s, which belongs beside the roster file: %w", c.FeedsFile, err))
+			return
+		} else if err != nil {
 			p.reject(&r.Feeds, err)
 			return
 		}
