@@ -111,3 +111,13 @@ func TestOutvotedNodeWithoutPendingPricesWarns(t *testing.T) {
 		t.Errorf("got %+v, want a warning that the node stores no prices", got)
 	}
 }
+
+// Right after a restart, the roster problem hasn't lasted yet, but overdue prices must not be blamed on the database.
+func TestOverduePricesOfOutvotedNodePointToTheRoster(t *testing.T) {
+	t.Parallel()
+	s := healthySnapshot()
+	s.Network.Roster.Outvoted, s.Backlog = true, health.Backlog{Waiting: 1, Due: now().Add(-2 * time.Hour)}
+	if got := health.Judge("backlog", s); got.State != health.Failing || !strings.Contains(got.Remedy, "roster file") {
+		t.Errorf("got %+v, want a failure with the roster as the remedy", got)
+	}
+}

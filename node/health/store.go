@@ -113,15 +113,15 @@ func checkRows(s *Snapshot) result {
 }
 
 // checkBacklog reports whether this node is storing prices. An outvoted node isn't (rule 9.5), even if none is
-// pending, because it may be rejecting the prices that the new members sign. That counts only along with a roster
-// problem, because a node that is joining or has left can be outvoted briefly by the few members that it hears.
+// overdue, because it may be rejecting the prices that the new members sign. That case needs a roster problem too,
+// because a node that is joining or has left can be outvoted briefly by the few members that it hears.
 func checkBacklog(s *Snapshot) result {
-	if !s.Network.Roster.Outvoted || checkProblems(members.OtherRoster)(s).state == OK {
-		return unlessInGrace(checkOverdue)(s)
+	overdue := unlessInGrace(checkOverdue)(s)
+	if !s.Network.Roster.Outvoted || overdue.state == OK && checkProblems(members.OtherRoster)(s).state == OK {
+		return overdue
 	}
-	overdue := checkOverdue(s)
-	v := warning("this node stores no prices while other members have a different roster: %s", overdue.detail)
-	if overdue.state == Failing && !inGrace(s) {
+	v := warning("this node stores no prices while other members have a different roster: %s", checkOverdue(s).detail)
+	if overdue.state == Failing {
 		v.state = Failing
 	}
 	return v.withAdvice("Its database gets no new prices, unless other members write to it.",
