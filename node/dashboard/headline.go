@@ -31,9 +31,11 @@ func (c checks) withPrices(latest []history.Latest, selected price.Pair, n *memb
 	}
 	affected := slices.Clone(overdue)
 	weakest := cmp.Or(n.Margin, new(members.Margin))
-	for _, v := range margin.Current(n) {
-		if weakest.Failures < 0 && margin.Weakest(n, []*agreement.Verdict{v}).Failures < 0 {
-			affected = append(affected, v.Pair)
+	if weakest.Failures < 0 {
+		for _, v := range margin.Current(n) {
+			if margin.Weakest(n, []*agreement.Verdict{v}).Failures < 0 {
+				affected = append(affected, v.Pair)
+			}
 		}
 	}
 	slices.Sort(affected)

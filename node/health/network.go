@@ -65,10 +65,11 @@ func checkProblems(kinds ...members.Kind) func(*Snapshot) result {
 	}
 }
 
-// checkSettingsAgree has its own advice for a shared feeds file, of which the config command prints only the path.
+// checkSettingsAgree warns about members with different settings. A shared feeds file gets its own remedy, because
+// the config command prints only its path.
 func checkSettingsAgree(s *Snapshot) result {
 	v := checkProblems(members.Settings)(s)
-	if strings.Count(v.detail, " has different settings") > 1 { // naming only the first would blame it
+	if strings.Count(v.detail, " has different settings") > 1 { // otherwise the heading would blame the first member
 		v.detail = "this node's settings differ from those of several others: " + v.detail
 	}
 	if strings.Contains(v.detail, "GP_SHAREDFEEDS") {
@@ -140,7 +141,7 @@ func checkRoster(s *Snapshot) result {
 	})
 	if isOutdated {
 		return v.withAdvice(
-			"Once the change takes effect, this node stops storing prices, and may stop signing and serve stale ones.",
+			"Once the change takes effect, this node stops storing prices. It may also stop signing, and serve stale prices.",
 			"Install the latest roster file on this node. If you set it up with 'org join', get the new directory "+
 				"from another operator and run that again."+ifCanceled)
 	}

@@ -327,7 +327,7 @@ func checkSources(s *Snapshot) result {
 				source.Source, global.Plural(source.NotAsked, "pair"))
 		}
 	}
-	heading := "" // leaves out the sources that are reported below, because those still work
+	heading := "" // built here, so that it doesn't blame a pair's last working source
 	if len(names) > 1 {
 		heading = fmt.Sprintf("%d sources have problems (%s): ", len(names), Named(names, ", "))
 	}

@@ -210,7 +210,8 @@ func (e *examination) checkKey(context.Context) []health.Check {
 	return passed("key", "address %s, peer ID %s, from %s", e.key.Address(), id, path)
 }
 
-// checkRunningNode passes on the running node's failures, or else its warnings that aren't among found.
+// checkRunningNode reports the running node's failing checks. If there are none, it reports the node's warnings,
+// except those that doctor has already found by itself.
 func (e *examination) checkRunningNode(found []health.Check) []health.Check {
 	var failing, warnings []string
 	for _, c := range e.running {
