@@ -56,7 +56,7 @@ func runWithMarkets(t *testing.T, test func(*simulation.Network, *markets), chan
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.FetchPriceInterval, n.Settings.Pairs = time.Minute, []price.Pair{"ACME-USD", "ETH-USD"}
-		n.Settings.PriceURL, n.Settings.Archive = server.URL, 10*time.Minute
+		n.Settings.PriceURL, n.PlainDatabase = server.URL, true
 		n.Choose = func(node int, c *config.Config) {
 			path := filepath.Join(dir, "feeds.yaml")
 			text := fmt.Sprintf(`
@@ -164,23 +164,29 @@ func TestHaltOfMorePairsThanFitInOneAttempt(t *testing.T) { //nolint:paralleltes
 	}, func(n *simulation.Network) { n.SetPairs(12) })
 }
 
-// By the second restart, the journal no longer has the pair's last certificate.
+// A halt can outlast GP_ARCHIVE. So by the second restart, only the database has the pair's last price.
 func TestRestartDoesNotExtendMaxHalt(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		self := n.Nodes[0]
-		restartAfter := func(d time.Duration) {
-			simulation.Pass(d)
-			self.Stop()
-			self.Start()
-			simulation.Pass(2 * time.Minute)
-		}
 		api.set("ACME", "closed", 0, 1, 2, 3)
-		restartAfter(3 * time.Minute)
+		simulation.Pass(3 * time.Minute)
+		self.Stop()
+		self.Start()
+		simulation.Pass(2 * time.Minute)
 		wantHalted(n, self, true)
 		if _, err := self.Latest("ACME-USD"); err != nil {
 			t.Errorf("got %v, want the last price before the halt", err)
 		}
-		restartAfter(20 * time.Minute)
+
+		simulation.Pass(20 * time.Minute)
+		n.StopAll()
+		for _, member := range n.Nodes { // any peer that kept the certificate would send it back
+			if err := os.RemoveAll(member.Folder()); err != nil {
+				n.T.Fatal(err)
+			}
+		}
+		n.StartAll()
+		simulation.Pass(2 * time.Minute)
 		wantHalted(n, self, true)
 		simulation.Pass(6 * time.Minute)
 		wantHalted(n, self, false)

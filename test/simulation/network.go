@@ -64,6 +64,9 @@ type Network struct {
 	Statements, Messages atomic.Int64
 	// StoreLatency delays the response to each SELECT from a writer. Set it before starting the nodes.
 	StoreLatency time.Duration
+	// PlainDatabase gives the nodes the database without the wrapper that counts statements and adds latency and
+	// faults. Behind the wrapper, store.Series finds no tickers or samples.
+	PlainDatabase bool
 
 	net        *simnet.Simnet
 	dir        string

@@ -76,8 +76,10 @@ func (n *Node) Start() {
 	n.Metrics = prometheus.NewRegistry()
 	parts := node.Parts{
 		Log: log, Now: n.Now, Source: &feed{n}, Host: w.newHost(n.Number, n.key, n.admission()),
-		Prices:  countingStore{cmp.Or(n.database, w.shared), n, &w.Statements, w.StoreLatency},
-		Version: "simulated", Observe: n.observe, Metrics: n.Metrics,
+		Prices: cmp.Or(n.database, w.shared), Version: "simulated", Observe: n.observe, Metrics: n.Metrics,
+	}
+	if !w.PlainDatabase {
+		parts.Prices = countingStore{parts.Prices, n, &w.Statements, w.StoreLatency}
 	}
 	if w.Choose != nil {
 		w.Choose(n.Number, &settings)
