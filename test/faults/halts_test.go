@@ -56,7 +56,7 @@ func runWithMarkets(t *testing.T, test func(*simulation.Network, *markets), chan
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.FetchPriceInterval, n.Settings.Pairs = time.Minute, []price.Pair{"ACME-USD", "ETH-USD"}
-		n.Settings.PriceURL, n.PlainDatabase = server.URL, true
+		n.Settings.PriceURL = server.URL
 		n.Choose = func(node int, c *config.Config) {
 			path := filepath.Join(dir, "feeds.yaml")
 			text := fmt.Sprintf(`
@@ -164,35 +164,40 @@ func TestHaltOfMorePairsThanFitInOneAttempt(t *testing.T) { //nolint:paralleltes
 	}, func(n *simulation.Network) { n.SetPairs(12) })
 }
 
-// A halt can outlast GP_ARCHIVE. So by the second restart, only the database has the pair's last price.
+// The journal and the database must each be enough: the database may be down, and a halt can outlast GP_ARCHIVE.
 func TestRestartDoesNotExtendMaxHalt(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	runWithMarkets(t, func(n *simulation.Network, api *markets) {
-		self := n.Nodes[0]
-		api.set("ACME", "closed", 0, 1, 2, 3)
-		simulation.Pass(3 * time.Minute)
-		self.Stop()
-		self.Start()
-		simulation.Pass(2 * time.Minute)
-		wantHalted(n, self, true)
-		if _, err := self.Latest("ACME-USD"); err != nil {
-			t.Errorf("got %v, want the last price before the halt", err)
-		}
+	for name, fromDatabase := range map[string]bool{"journal": false, "database": true} { //nolint:paralleltest // as above
+		t.Run(name, func(t *testing.T) {
+			runWithMarkets(t, func(n *simulation.Network, api *markets) {
+				self := n.Nodes[0]
+				api.set("ACME", "closed", 0, 1, 2, 3)
+				simulation.Pass(25 * time.Minute)
+				n.StopAll()
+				if fromDatabase {
+					deleteJournals(n) // of all nodes, because a peer would send the certificate back
+				}
+				n.StartAll()
+				simulation.Pass(2 * time.Minute)
+				wantHalted(n, self, true)
+				if _, err := self.Latest("ACME-USD"); err != nil && !fromDatabase {
+					n.T.Errorf("got %v, want the last price before the halt", err)
+				}
+				simulation.Pass(6 * time.Minute)
+				wantHalted(n, self, false)
+				wantCheck(n, self, "price", health.Warning, "exceeds max_halt")
+				wantCheck(n, self, "quorum_reached", health.Warning, "ACME-USD")
+			}, func(n *simulation.Network) { n.PlainDatabase = fromDatabase })
+		})
+	}
+}
 
-		simulation.Pass(20 * time.Minute)
-		n.StopAll()
-		for _, member := range n.Nodes { // any peer that kept the certificate would send it back
-			if err := os.RemoveAll(member.Folder()); err != nil {
-				n.T.Fatal(err)
-			}
+func deleteJournals(n *simulation.Network) {
+	n.T.Helper()
+	for _, member := range n.Nodes {
+		if err := os.RemoveAll(member.Folder()); err != nil {
+			n.T.Fatal(err)
 		}
-		n.StartAll()
-		simulation.Pass(2 * time.Minute)
-		wantHalted(n, self, true)
-		simulation.Pass(6 * time.Minute)
-		wantHalted(n, self, false)
-		wantCheck(n, self, "price", health.Warning, "exceeds max_halt")
-		wantCheck(n, self, "quorum_reached", health.Warning, "ACME-USD")
-	})
+	}
 }
 
 // A relay that still reads from the former member must not be told forever that the pair is halted.
