@@ -84,6 +84,9 @@ func (tr *trial) checkOffers() {
 func (tr *trial) checkPayments() {
 	paid := map[string]bool{}
 	for _, tx := range tr.chain.minedBy(tr.payer.address) {
+		if len(tx.Data()) == 0 {
+			continue // sent to cause a block, because a frozen head looks like a chain that makes them on demand
+		}
 		report := tr.contract.reportOf(tr.t, tx.Transaction)
 		if tx.reverted && !tr.reverts {
 			tr.t.Errorf("the transaction with nonce %d and round %d reverted", tx.Nonce(), report.Round)
