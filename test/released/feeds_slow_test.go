@@ -14,7 +14,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
-	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
 // A node of 2ebcaa2 runs with three nodes that have a feeds file. The released node accepts a pair that only the
@@ -52,22 +51,7 @@ pairs:
 	}
 	c.StartAll()
 
-	// awaitPrice waits until the released node has verified and stored a price from a round after since.
-	awaitPrice := func(pair string, since time.Time) string {
-		var latest struct {
-			Price     string
-			RoundTime time.Time `json:"round_time"`
-			Stored    bool
-			Verified  struct{ OK bool }
-		}
-		cluster.Eventually(t, time.Minute, pair+" is stored by the released node", func() bool {
-			body, ok := released.Get("/v1/prices/latest?verify=1&pair=" + pair)
-			return ok && json.Unmarshal([]byte(body), &latest) == nil &&
-				latest.Stored && latest.Verified.OK && latest.RoundTime.After(since)
-		})
-		return latest.Price
-	}
-	if nav := awaitPrice("ACME-USD", time.Now()); nav != "104.27" {
+	if nav := awaitStoredPrice(t, released, "ACME-USD", time.Now()); nav != "104.27" {
 		t.Errorf("ACME-USD = %s, want 104.27", nav)
 	}
 	var response struct {
@@ -83,5 +67,5 @@ pairs:
 		}
 	}
 	c.Nodes[4].Stop() // the quorum now needs the released node
-	awaitPrice("ETH-USD", time.Now())
+	awaitStoredPrice(t, released, "ETH-USD", time.Now())
 }

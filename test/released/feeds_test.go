@@ -20,8 +20,8 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-// serveFeeds mocks every source in the recorded feeds files, and returns its URL. It responds only to the exact
-// requests that those files describe. The recorded prices depend on these responses, so only add to them.
+// serveFeeds mocks the sources in the recorded feeds files, except the preset's, and returns its URL. It responds only
+// to the exact requests that those files describe. The recorded prices depend on these responses, so only add to them.
 func serveFeeds(t *testing.T) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -92,7 +92,12 @@ type doctorCheck struct{ Name, State, Detail string }
 // that doctor contacts only serveFeeds.
 func doctor(t *testing.T, program, dir string, settings []string) map[string]doctorCheck {
 	t.Helper()
-	mock := serveFeeds(t)
+	return doctorWithMock(t, serveFeeds(t), program, dir, settings)
+}
+
+// doctorWithMock is like doctor, but takes the URL of the mock.
+func doctorWithMock(t *testing.T, mock, program, dir string, settings []string) map[string]doctorCheck {
+	t.Helper()
 	settings = append(slices.Clone(settings), "MOCK_URL="+mock, "GP_PRICEURL="+mock, "GP_DATADIR="+t.TempDir(),
 		"GP_APIADDR=127.0.0.1:0", "GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0", "GP_BOOTSTRAPADDR=", "GP_EXTERNALADDR=")
 	out, _ := run(t, program, dir, settings, "doctor", "--json") // some pairs have no price on purpose
@@ -111,7 +116,12 @@ func doctor(t *testing.T, program, dir string, settings []string) map[string]doc
 // explanation.
 func feedPrices(t *testing.T, program, dir string, settings []string) (prices map[string]string, detail string) {
 	t.Helper()
-	checks := doctor(t, program, dir, settings)
+	return pricesIn(t, doctor(t, program, dir, settings))
+}
+
+// pricesIn is like feedPrices, but takes doctor's checks.
+func pricesIn(t *testing.T, checks map[string]doctorCheck) (prices map[string]string, detail string) {
+	t.Helper()
 	if check := checks["settings"]; check.State != "ok" {
 		t.Fatalf("doctor's settings check is %q, want ok: %s", check.State, check.Detail)
 	}

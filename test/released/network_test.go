@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/forge"
@@ -35,6 +36,30 @@ func newNetwork(t *testing.T, program string) *cluster.Cluster {
 		signers = append(signers, key.Address().String())
 	}
 	c.Settings = append(c.Settings, "GP_MINIMUMSIGNERCOUNT=3", "GP_SIGNERS="+strings.Join(signers, ","))
+	return c
+}
+
+// presetMembers lists the members of the recorded preset consortium.
+var presetMembers = []string{"alpha", "beta", "gamma", "delta"}
+
+// newPresetNetwork is like newNetwork, but uses the keys and accepted files of the preset consortium in dir. It
+// replaces only the addresses of the peers and sources.
+func newPresetNetwork(t *testing.T, program, dir string) *cluster.Cluster {
+	t.Helper()
+	c := cluster.NewDirect(t, program, forge.Keys(t, 1)[0])
+	for _, name := range presetMembers {
+		key, err := signing.ParseKey(strings.TrimSpace(readFile(t, dir, name+"/node.key")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Add(key)
+	}
+	accepted, mock := filepath.Join(dir, "alpha", "accepted"), serveCrash(t)
+	shared := slices.DeleteFunc(environment(t, accepted, "network.env"), func(line string) bool {
+		return strings.HasPrefix(line, "GP_BOOTSTRAPADDR=")
+	})
+	c.Settings = slices.Concat(c.Settings, shared,
+		[]string{"GP_SIGNERS=" + filepath.Join(accepted, "roster.txt"), "GP_PRICEURL=" + mock, "MOCK_URL=" + mock})
 	return c
 }
 

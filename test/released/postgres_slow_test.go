@@ -38,7 +38,11 @@ func TestPartitionedTableStaysUsable(t *testing.T) {
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
 		owner, connection := r.restoreDatabase(t, "partitioned/postgres.sql")
 		statements, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner})
-		if err != nil || len(statements) != 1 || !strings.HasPrefix(statements[0], "CREATE OR REPLACE FUNCTION") {
+		if r.since(fifthRelease) { // it has today's function
+			if err != nil || len(statements) > 0 {
+				t.Errorf("the migration ran %q (error: %v), want no statements", statements, err)
+			}
+		} else if err != nil || len(statements) != 1 || !strings.HasPrefix(statements[0], "CREATE OR REPLACE FUNCTION") {
 			t.Errorf("the migration ran %q (error: %v), want it to replace the function", statements, err)
 		}
 		login := strings.Replace(owner, "postgres@", "released_node1:password@", 1)

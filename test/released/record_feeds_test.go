@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// feedsFile uses every key of release 294d75b. serveFeeds serves the sources of all recorded feeds files.
+// feedsFile uses every key of release 294d75b. serveFeeds serves the sources of the feeds files here.
 const feedsFile = `sources:
   fund:
     url: ${MOCK_URL}/nav/{base}
@@ -128,6 +128,9 @@ func (r *recorder) feeds() {
 	used := feedsFile
 	if r.release.since(fourthRelease) {
 		used += unitsFile + haltsFile
+	}
+	if r.release.since(fifthRelease) {
+		used += presetFile
 	}
 	for line := range strings.Lines(r.source("docs/reference/feeds.md")) {
 		if cells := strings.Split(line, "|"); strings.HasPrefix(line, "| `") {

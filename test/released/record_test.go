@@ -64,6 +64,10 @@ func TestRecordRelease(t *testing.T) { //nolint:paralleltest // it depends on ro
 				step("halts", (*recorder).halts)
 				step("shared", (*recorder).shared)
 			}
+			if release.since(fifthRelease) {
+				step("preset", (*recorder).preset)
+				step("preset-org", (*recorder).presetOrg)
+			}
 		})
 	}
 }
@@ -392,6 +396,27 @@ func (r *recorder) messages(c *cluster.Cluster, listener signing.Key) {
 			return nil
 		}
 	}
+	network, leave := r.listen(c, cluster.Network, listener, capture)
+	cluster.Eventually(r, 2*time.Minute, "all kinds of messages", func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return counts["observations"] >= 16 && counts["reports"] >= 4 && counts["attestations"] >= 4 &&
+			counts["heartbeats"] >= 4
+	})
+	r.found(r.Context(), network, global.Topic(cluster.Network, "sync"), capture)
+	leave()
+	text, err := json.MarshalIndent(list, "", " ")
+	if err != nil {
+		r.Fatal(err)
+	}
+	r.write("messages.json", text)
+	r.Log(maps.Clone(counts))
+}
+
+// listen joins the named network, and passes each message to capture until leave is called.
+func (r *recorder) listen(
+	c *cluster.Cluster, name string, listener signing.Key, capture func(kind string) func([]byte) error,
+) (_ *gossip.Network, leave func()) {
 	identity, err := gossip.IdentityKey(listener.Secret())
 	if err != nil {
 		r.Fatal(err)
@@ -402,14 +427,14 @@ func (r *recorder) messages(c *cluster.Cluster, listener signing.Key) {
 	if err != nil {
 		r.Fatal(err)
 	}
-	defer func() { _ = host.Close() }()
+	r.Cleanup(func() { _ = host.Close() })
 	var topics []gossip.TopicConfig
 	for _, kind := range []string{"observations", "reports", "attestations", "heartbeats"} {
 		topics = append(topics, gossip.TopicConfig{
-			Name: global.Topic(cluster.Network, kind), MaxBytes: 2 << 20, Validate: capture(kind),
+			Name: global.Topic(name, kind), MaxBytes: 2 << 20, Validate: capture(kind),
 		})
 	}
-	protocol := global.Topic(cluster.Network, "sync")
+	protocol := global.Topic(name, "sync")
 	var bootstrap []peer.AddrInfo
 	for _, line := range c.Settings {
 		if value, is := strings.CutPrefix(line, "GP_BOOTSTRAPADDR="); is {
@@ -421,7 +446,7 @@ func (r *recorder) messages(c *cluster.Cluster, listener signing.Key) {
 		}
 	}
 	network, err := gossip.New(host, gossip.Config{
-		Network: cluster.Network, Bootstrap: bootstrap, Topics: topics,
+		Network: name, Bootstrap: bootstrap, Topics: topics,
 		Serve: []gossip.ServeConfig{{Protocol: protocol, MaxRequest: 1 << 20, MaxResponse: 8 << 20}},
 	})
 	if err != nil {
@@ -430,22 +455,11 @@ func (r *recorder) messages(c *cluster.Cluster, listener signing.Key) {
 	ctx, cancel := context.WithCancel(r.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = network.Run(ctx) })
-	cluster.Eventually(r, 2*time.Minute, "all kinds of messages", func() bool {
-		mu.Lock()
-		defer mu.Unlock()
-		return counts["observations"] >= 16 && counts["reports"] >= 4 && counts["attestations"] >= 4 &&
-			counts["heartbeats"] >= 4
-	})
-	r.found(ctx, network, protocol, capture)
-	cancel()
-	running.Wait()
-	_ = network.Close()
-	text, err := json.MarshalIndent(list, "", " ")
-	if err != nil {
-		r.Fatal(err)
+	return network, func() {
+		cancel()
+		running.Wait()
+		_ = network.Close()
 	}
-	r.write("messages.json", text)
-	r.Log(maps.Clone(counts))
 }
 
 // found requests the latest certificates from a node. Nodes send such requests only to members, so the listener

@@ -30,6 +30,7 @@ var releases = []release{
 	{commit: "2ebcaa2", decimals: "signed", datedRoster: true, candles: true},
 	{commit: "294d75b", decimals: "signed", datedRoster: true, candles: true},
 	{commit: "68b6298", decimals: "signed", datedRoster: true, candles: true},
+	{commit: "fab73d3", decimals: "signed", datedRoster: true, candles: true},
 }
 
 // forEachRelease runs a subtest for each release.
@@ -56,6 +57,9 @@ const thirdRelease = "294d75b"
 
 // fourthRelease added shared feeds files, halted pairs, and feeds keys such as "exponent" and "refresh".
 const fourthRelease = "68b6298"
+
+// fifthRelease added the onchain preset, tolerances for the median, and step 003 of the journal.
+const fifthRelease = "fab73d3"
 
 // since reports whether r is the given release or a later one.
 func (r release) since(commit string) bool {
