@@ -21,7 +21,7 @@ import (
 // bounds. date applies if the source has no time.
 func readPrice(s *feeds.Source, d document, date, now time.Time) (price.Price, time.Time, error) {
 	haltErr := d.checkHalt(s.HaltIf)
-	if errors.Is(haltErr, price.ErrHalted) { // a halted source may omit its price
+	if errors.Is(haltErr, price.ErrHalted) || errors.Is(haltErr, errAmbiguous) { // a halted source may omit its price
 		return price.Price{}, time.Time{}, haltErr
 	}
 	bid, ask, err := d.bidAndAsk(s.Reading)
@@ -149,13 +149,17 @@ func (d document) checkHalt(c feeds.Condition) error {
 		return nil
 	}
 	value, err := d.scalar(c.Path)
-	isEqual, ok := compare(value, c.Value)
+	isEqual, compareErr := compare(value, c.Value)
 	switch isNull := errors.Is(err, errNull); {
 	case c.Value == "null" && (isNull || err == nil):
 		isEqual = isNull || isEqual
 	case err != nil:
 		return err
-	case !ok:
+	case errors.Is(compareErr, errAmbiguous):
+		return fmt.Errorf("comparing %s with %s is %w, because a digit and a letter may be one flag or two codes: "+
+			"in halt_if, compare a flag with true or false, and a code with != and its value in an open market",
+			d.fill(c.Path), c.Value, compareErr)
+	case compareErr != nil:
 		return fmt.Errorf("%s can't be compared with %s: compare it with one of its values in halt_if, "+
 			"as in $.market != open", d.fill(c.Path), c.Value)
 	}
@@ -165,23 +169,33 @@ func (d document) checkHalt(c feeds.Condition) error {
 	return nil
 }
 
-// compare compares a value from a response with b as numbers, as flags or else as words. ok is false if they are of
-// different kinds. In a text field, a digit or a flag such as F may also be a word, like its other values.
-func compare(value any, b string) (isEqual, ok bool) {
+var (
+	errAmbiguous      = errors.New("ambiguous")
+	errDifferentKinds = errors.New("values of different kinds")
+)
+
+// compare compares a value from a response with b as numbers, as flags or else as words. In a text field, a digit or
+// a flag such as F may also be a word, like its other values.
+func compare(value any, b string) (isEqual bool, _ error) {
 	a := strings.TrimSpace(fmt.Sprint(value))
 	_, isText := value.(string)
 	x, y := parseNumber(a), parseNumber(b)
-	if x != nil && y != nil {
-		return x.Cmp(y) == 0, true
-	}
 	flagA, errA := parseFlag(a)
 	flagB, errB := parseFlag(b)
-	areCodes := isText && y == nil && len(a) == 1 && len(b) == 1 // such as N for normal and F for frozen
-	if errA == nil && errB == nil && !areCodes {
-		return flagA == flagB, true
-	}
+	areFlags := errA == nil && errB == nil
+	mayBeCodes := isText && len(a) == 1 && len(b) == 1 // such as N for normal and F for frozen
 	isWord := func(text string) bool { return !strings.EqualFold(text, "true") && !strings.EqualFold(text, "false") }
-	return strings.EqualFold(a, b), isText && isWord(a) && isWord(b)
+	switch {
+	case x != nil && y != nil:
+		return x.Cmp(y) == 0, nil
+	case areFlags && !mayBeCodes:
+		return flagA == flagB, nil
+	case areFlags && flagA == flagB && (x != nil || y != nil): // such as "1" and Y, which releases have read both ways
+		return false, errAmbiguous
+	case isText && isWord(a) && isWord(b):
+		return strings.EqualFold(a, b), nil
+	}
+	return false, errDifferentKinds
 }
 
 func parseFlag(text string) (bool, error) {

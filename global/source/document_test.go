@@ -120,6 +120,16 @@ func TestHaltFlagsAndNumbersAreReadByValue(t *testing.T) {
 	add("$.h == yes", "halted", "true", `"Y"`)
 	add("$.h == Y", "halted", "true", "1")
 	add("$.h == Y", "7", `"N"`)
+	// As flags these are equal, and as codes they differ. Either guess could sign a halted market.
+	for condition, value := range map[string]string{
+		"$.h == Y": `"1"`, "$.h == t": `"1"`, "$.h == N": `"0"`, "$.h != F": `"0"`, "$.h != 0": `"F"`, "$.h == 1": `"Y"`,
+	} {
+		add(condition, "$.h…ambiguous…halt_if…true or false", value)
+	}
+	readings = append(readings, reading{"price: $.nav, halt_if: $.h == Y", `{"h": "1"}`, "ambiguous"})
+	add("$.h == Y", "7", `"0"`) // they differ under either reading
+	add("$.h != Y", "halted", `"0"`)
+	add("$.h == true", "halted", `"1"`, `"Y"`)
 	add("$.h == closed", "$.h can't be compared", "true", "1")
 	add("$.h != null", "halted", `"news"`, "3")
 	add("$.h != null", "7", "null", `"null"`)
