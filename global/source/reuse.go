@@ -13,9 +13,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// tenfold is the distance from a price to ten times that price, in ppm.
-const tenfold = 9 * million
-
 // errOutdated replaces a reused result that the live ones contradict. Unlike a failed source, it has no vote.
 var errOutdated error = &requestError{
 	error:  errors.New("the live sources contradict a reused response, and refresh delays the next one"),
@@ -73,6 +70,9 @@ func (f *fetch) keep(s *feeds.Source, t *try) {
 
 // dropOutdated discards each reused price, unless most live prices agree with it or there are none. The
 // market may have moved since, so a reused price may confirm the live sources, but never decide among them.
+//
+// The exception is a cross-check under the first rule with only one live source. Nothing else would stop a wrong
+// price, so it counts as it did when it was fresh. With min_sources, discarding it already stops the price.
 func (fd *feed) dropOutdated(results []price.SourcePrice, ppm uint64) {
 	for i, s := range results {
 		if !s.Reused || !hasBook(s) {
@@ -89,9 +89,7 @@ func (fd *feed) dropOutdated(results []price.SourcePrice, ppm uint64) {
 				agreeing++
 			}
 		}
-		// Nothing else checks a lone live primary, and a gap this wide is a unit error, not a move.
-		isLastCheck := Rule(fd.Rule) != Median && agreeing+opposed == 1 && !results[0].Price.IsZero() &&
-			!price.Max(bid, results[0].Price).Within(price.Min(bid, results[0].Price), tenfold)
+		isLastCheck := Rule(fd.Rule) != Median && i > 0 && agreeing+opposed == 1 && fd.Minimum <= 1
 		if opposed >= max(agreeing, 1) && !isLastCheck {
 			results[i].Price, results[i].Err = price.Price{}, errOutdated
 		}

@@ -176,14 +176,21 @@ pairs: {FAST-USD: {sources: [api]}, SLOW-USD: {sources: [api]}}`), func(w http.R
 }
 
 // Sources whose name starts with r have a refresh, so in the second fetch they repeat their first response.
-func TestReusedResponseNeverOverrulesLiveOnes(t *testing.T) {
+func TestReusedResponseYieldsToLiveOnesUnlessItIsTheLastCheck(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ entry, before, a, b, want string }{
 		"it doesn't outvote":                   {"[a, r1, r2], rule: median", "3200", "2400", "", "1 source…refresh"},
 		"nor a wide book":                      {"[a, r1, r2], rule: median", "3200", "2300..2400", "", "apart"},
 		"it doesn't block a majority":          {"[a, b, r1, r2], rule: median", "3200", "2400", "2400", "2400"},
 		"it doesn't break a tie":               {"[a, b, r1], rule: median", "3200", "2400", "3200", "disagree"},
-		"it doesn't veto the primary":          {"[a, r1, r2]", "3200", "2400", "", "2400"},
+		"it doesn't veto two live sources":     {"[a, b, r1, r2]", "3200", "2400", "2400", "2400"},
+		"two stop a lone spike":                {"[a, r1, r2]", "3200", "400", "", "disagree"},
+		"two outvote a lone primary":           {"[a, r1, r2]", "3200", "3100", "", "disagree"},
+		"it stops a gross gap":                 {"[a, r1]", "3200", "2400", "", "r1 contradicts a"},
+		"it replaces a failed cross-check":     {"[a, b, r1]", "3200", "400", "down", "r1 contradicts a"},
+		"a wide book doesn't replace it":       {"[a, b, r1]", "3200", "400", "300..4000", "r1 contradicts a"},
+		"it allows a smaller move":             {"[a, r1]", "3200", "3100", "", "3100"},
+		"it doesn't make up min_sources":       {"[a, r1], min_sources: 2", "3200", "3100", "", "1 source…refresh"},
 		"it doesn't lift a veto":               {"[a, b, r1]", "3200", "3200", "2400", "b contradicts a"},
 		"it doesn't win as the primary":        {"[r1, a]", "3200", "3100", "", "r1…refresh"},
 		"its halt doesn't delay opening":       {"[a, b, r1, r2], rule: median", "closed", "2400", "2400", "2400"},
