@@ -261,6 +261,26 @@ func TestLongReadsLetWritesThrough(t *testing.T) {
 	}
 }
 
+func TestReportsShareOneByteLimitAcrossPages(t *testing.T) {
+	t.Parallel()
+	const frame = 6 // protobuf tag and length prefix
+	w := storetest.FixedNetwork(t, network, 1, 1)
+	j := open(t, filepath.Join(t.TempDir(), "main.db"))
+	c := w.Certify(t, first, 1)
+	keep(t, j, w, c)
+	data, err := c.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	roots := slices.Repeat([]signing.Digest{c.Root}, 600) // a page has 256
+	for _, want := range []int{255, 256, 257, 599} {
+		limit := want * (frame + len(data))
+		if reports, err := j.Reports(t.Context(), roots, limit); err != nil || len(reports) != want {
+			t.Errorf("got %d reports within %d bytes, error %v; want %d", len(reports), limit, err, want)
+		}
+	}
+}
+
 // A node must also start if its disk is too full for the index.
 func TestLastOfEachScopeSkipsEarlierCertificatesIfIndexed(t *testing.T) {
 	t.Parallel()
