@@ -290,6 +290,9 @@ func (n *network) misbehave(by signing.Key) {
 func (n *network) falsePrices() string {
 	var text strings.Builder
 	off := []int{0, 9_900, 10_000, 10_102, -9_900, -10_000, -500_000, 2_000_000}
+	if n.policy.QuorumTolerance > 0 {
+		off = append(off, 40_000, -150_000, 190_000, 270_000)
+	}
 	for _, pair := range n.policy.Pairs {
 		if n.random.IntN(8) > 0 {
 			fmt.Fprintf(&text, "%s %s\n", pair, n.price(pair, off[n.random.IntN(len(off))]))

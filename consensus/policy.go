@@ -31,6 +31,10 @@ type Policy struct {
 	MaxDeviation uint64            // GP_MAXDEVIATION, in parts per million
 	ClockSkew    time.Duration     // GP_CLOCKSKEW
 
+	// QuorumTolerance is GP_QUORUMTOLERANCE, in parts per million, or 0 if that is unset. Read it through
+	// [Policy.AgreementLimit].
+	QuorumTolerance uint64 `json:",omitempty"`
+
 	// DeviationThreshold is GP_DEVIATIONTHRESHOLD, in parts per million. A new price is due only when it has
 	// moved by more than this, or when the heartbeat interval has elapsed. If it is 0, every price is signed
 	// in every round.
@@ -46,6 +50,10 @@ type Policy struct {
 	// instead of reading these three fields directly.
 	Dated roster.Source `json:"-"`
 }
+
+// AgreementLimit returns how far a median may be from an observed price that supports it, in parts per million
+// (rules 4.5 and 4.10). It is never less than MaxDeviation.
+func (p *Policy) AgreementLimit() uint64 { return max(p.QuorumTolerance, p.MaxDeviation) }
 
 // Threshold returns a pair's deviation threshold, in parts per million. It applies only if DeviationThreshold
 // is set.

@@ -2,6 +2,7 @@ package consensus_test
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -56,7 +57,9 @@ func (n *network) runRound() {
 		}
 	}
 	n.run(n.now.Add(n.policy.Interval))
-	if !n.lossy && n.slow < time.Second && n.spread < 1000 && len(n.honest) >= n.policy.Quorum {
+	// With a tolerance, Byzantine members that control the median can put it within reach of only some honest nodes.
+	agree := n.spread < 1000 || n.policy.QuorumTolerance > 0 && n.policy.DeviationThreshold == 0 && n.policy.Quorum >= 2*(len(n.byzantine)-1)+1
+	if !n.lossy && n.slow < time.Second && agree && len(n.honest) >= n.policy.Quorum {
 		n.checkLiveness(last)
 	}
 }
@@ -100,6 +103,9 @@ func newNetwork(t *testing.T, seed uint64) *network {
 	if random.IntN(5) == 0 {
 		n.policy.DeviationThreshold, n.policy.Heartbeat = 5_000, 3*n.policy.Interval
 	}
+	if seed%3 == 0 {
+		n.policy.QuorumTolerance = 200_000
+	}
 	for _, pair := range n.policy.Pairs {
 		n.base[pair] = (1 + random.Uint64N(100_000)) * 1e6
 	}
@@ -128,7 +134,7 @@ func (n *network) schedule(by *node) {
 	}
 }
 
-// checkSafety checks that each price is within GP_MAXDEVIATION of an honest observation from that attempt. With
+// checkSafety checks that each price is within GP_QUORUMTOLERANCE of an honest observation from that attempt. With
 // quorum >= 2f + 1, it must also lie between two honest observations.
 func (n *network) checkSafety(r *consensus.Report) {
 	n.t.Helper()
@@ -136,12 +142,12 @@ func (n *network) checkSafety(r *consensus.Report) {
 		near, below, above := false, false, false
 		for _, node := range n.honest {
 			if saw, seen := node.saw[r.Attempt][a.Pair]; seen {
-				near = near || a.Price.Within(saw, n.policy.MaxDeviation)
+				near = near || a.Price.Within(saw, cmp.Or(n.policy.QuorumTolerance, n.policy.MaxDeviation))
 				below, above = below || saw.Compare(a.Price) <= 0, above || saw.Compare(a.Price) >= 0
 			}
 		}
 		if !near {
-			n.t.Errorf("certified %s %s, want a price within the maximum deviation of an honest observation",
+			n.t.Errorf("certified %s %s, want a price within the quorum tolerance of an honest observation",
 				a.Pair, a.Price)
 		}
 		if n.policy.Quorum >= 2*(len(n.byzantine)-1)+1 && (!below || !above) {

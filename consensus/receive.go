@@ -222,14 +222,14 @@ func (p *Policy) checkSupport(r *Report) error {
 	return nil
 }
 
-// supported reports whether at least quorum of a pair's observed prices are within GP_MAXDEVIATION of their
+// supported reports whether at least quorum of a pair's observed prices are within GP_QUORUMTOLERANCE of their
 // median (rule 4.5).
 func (p *Policy) supported(seen []price.Price, quorum int) bool {
 	median := price.LowerMedian(seen)
 	near := 0
 	for _, s := range seen {
 		// Rule 4.5: the tolerance is relative to the observed price, not to the median.
-		if median.Within(s, p.MaxDeviation) {
+		if median.Within(s, p.AgreementLimit()) {
 			near++
 		}
 	}

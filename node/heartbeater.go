@@ -69,9 +69,14 @@ func sharedSettings(cfg config.Config) map[string]string {
 		"GP_SETTLEPERIOD":       cfg.SettlePeriod,
 		"GP_FLUSHINTERVAL":      cfg.FlushInterval,
 	}
+	if cfg.QuorumTolerance > cfg.MaxDeviation { // otherwise the node decides like a release without this setting
+		values["GP_QUORUMTOLERANCE"] = fmt.Sprintf("%d ppm", cfg.QuorumTolerance)
+	}
 	settings := map[string]string{}
 	for _, name := range config.Tagged("compared") {
-		settings[name] = fmt.Sprint(values[name])
+		if value, isSet := values[name]; isSet {
+			settings[name] = fmt.Sprint(value)
+		}
 	}
 	if cfg.SharedFeeds && cfg.Feeds != nil { // a node with its own file reports nothing, and so differs from nobody
 		settings["GP_SHAREDFEEDS"] = "version " + cfg.Feeds.Version

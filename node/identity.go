@@ -75,6 +75,7 @@ func Policy(cfg config.Config) consensus.Policy {
 		Quorum:             cfg.MinimumSignerCount,
 		Roster:             slices.SortedFunc(slices.Values(cfg.Signers), signing.Address.Compare),
 		MaxDeviation:       cfg.MaxDeviation,
+		QuorumTolerance:    cfg.QuorumTolerance,
 		ClockSkew:          cfg.ClockSkew,
 		DeviationThreshold: cfg.DeviationThreshold,
 		Thresholds:         cfg.Feeds.Thresholds(),

@@ -21,7 +21,7 @@ func (n *Node) completeSnapshot(s *health.Snapshot) {
 	s.Explain = func(pair price.Pair) string { return margin.Explain(&s.Network, pair) }
 	s.LastRounds, s.Halts = n.history.LastRounds(), n.history.Halts()
 	s.Own = n.history.Own()
-	s.Source, s.Sources = n.lastFetch.result(), n.history.Sources()
+	s.Source, s.Sources, s.Thin = n.lastFetch.result(), n.history.Sources(), n.history.Thin()
 	s.Journal = n.keeper.err()
 	s.Machine.Excess, s.Machine.Missing = n.janitor.privilegeProblems()
 	s.Speed = health.Speed(n.gauge.Reading())

@@ -12,7 +12,8 @@ func TestPresetWritesEachSettingOnce(t *testing.T) { //nolint:paralleltest // ch
 		c.run(0, "Created", "org new "+dir+" --preset onchain "+flags)
 		text := c.read(dir + "/network.env")
 		for name, value := range map[string]string{
-			"GP_FETCHPRICEINTERVAL": "15s", "GP_PRICERULE": "median", "GP_MEDIANTOLERANCE": "35%", "GP_MAXDEVIATION": "1%",
+			"GP_FETCHPRICEINTERVAL": "15s", "GP_PRICERULE": "median", "GP_MEDIANTOLERANCE": "40%", "GP_MAXDEVIATION": "1%",
+			"GP_QUORUMTOLERANCE": "20%",
 		} {
 			if strings.Count(text, name) != 1 || !strings.Contains(text, "\n"+name+"="+value+"\n") {
 				t.Errorf("want exactly one %s, set to %s, in:\n%s", name, value, text)
@@ -45,4 +46,15 @@ func TestConsortiumSharesItsSourcesUnlessAMemberOverridesThem(t *testing.T) { //
 	c.run(0, "--force-recreate", "org join ../lend --accept "+after)
 	c.enter("alpha")
 	c.run(1, "won't start", "org join ../lend") // it has only three sources
+}
+
+func TestJoinStatesTheCostOfAQuorumTolerance(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	c.run(0, "Created", "org new lend --members members.txt")
+	c.enter("alpha")
+	if out := c.run(0, "Fingerprint", "org join ../lend"); strings.Contains(out, "GP_QUORUMTOLERANCE") {
+		t.Errorf("want no quorum tolerance by default, got:\n%s", out)
+	}
+	c.write("../lend/network.env", c.read("../lend/network.env")+"GP_QUORUMTOLERANCE=12%\n")
+	c.run(1, "+ risk…2 colluding members of 3…12%", "org join ../lend")
 }

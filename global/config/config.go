@@ -49,6 +49,7 @@ type Config struct {
 	PriceURL           string        // if empty, requests go to the exchanges
 	FetchPriceInterval time.Duration // whole seconds, like SettlePeriod and FlushInterval
 	MaxDeviation       uint64        // ppm
+	QuorumTolerance    uint64        // ppm; if 0, MaxDeviation applies
 	DeviationThreshold uint64        // ppm; if 0, a price is signed every round
 	Heartbeat          time.Duration // heartbeat interval: how long until an unchanged price is signed again
 	SettlePeriod       time.Duration

@@ -44,6 +44,7 @@ func invalidValues() map[string]struct {
 		"GP_SOURCES":            {[]string{"cracken", "coinbase,Coinbase", ","}, ""},
 		"GP_PRICERULE":          {[]string{"mean"}, "first or median"},
 		"GP_MEDIANTOLERANCE":    {[]string{"25", "0%", "0.25%", "101%"}, "want a"},
+		"GP_QUORUMTOLERANCE":    {[]string{"25", "0%", "0.25%", "101%"}, "want a"},
 		"GP_MINIMUMSOURCES":     {[]string{"0", "-1", "two", "5", "99"}, "want a"},
 		"GP_PRICEURL":           {[]string{"api.coinbase.com", "ftp://x", "http://", "https:/x", "http://[::1", "http://a/?b=c"}, "http"},
 		"GP_APIORIGINS":         {[]string{"example.com", "https://example.com/app", "https://a.example,x", "ftp://a.example", "https://", "**", "https://*.a.example"}, "an origin such as"},

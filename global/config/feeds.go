@@ -44,6 +44,7 @@ func (p *parser) readFeeds(r *raw, c *Config) {
 		c.Feeds, problems = feeds.Parse(text, c.feedSettings(r.DeviationThreshold.text != ""))
 		p.feedProblems = formatProblems(c.FeedsFile, problems)
 		p.warnOfUnusedEntries("GP_FEEDS", c.Feeds, c)
+		p.warnOfIdleTolerance(c.Feeds, c)
 	}
 }
 
@@ -55,6 +56,25 @@ func (p *parser) warnOfUnusedEntries(name string, file *feeds.File, c *Config) {
 			p.warnf("%s: %s is unused, because it is not in GP_PAIRS and no conversion needs it. "+
 				"Add it to GP_PAIRS to sign it", name, pair)
 		}
+	}
+}
+
+// warnOfIdleTolerance catches a tolerance that has no effect, which would otherwise show only in a crash. file may be nil.
+func (p *parser) warnOfIdleTolerance(file *feeds.File, c *Config) {
+	defaults := c.feedSettings(false).Defaults // these have no tolerance, so a feed's is its own
+	var isInherited, isUsed bool
+	for _, pair := range c.Pairs {
+		feed := file.Feed(pair, defaults)
+		applies := source.Rule(feed.Rule) == source.Median && len(feed.Sources) >= feeds.MinTolerant
+		if feed.Tolerance == 0 {
+			isInherited, isUsed = true, isUsed || applies
+		} else if !applies {
+			p.warnf("GP_SOURCES: the tolerance of %s needs at least three sources. Add more, or list them in its entry", pair)
+		}
+	}
+	if c.MedianTolerance > 0 && isInherited && !isUsed {
+		p.warnf("GP_MEDIANTOLERANCE applies to none of GP_PAIRS. It needs GP_PRICERULE=median and at least three sources " +
+			"in GP_SOURCES, or the same in a pair's entry in the feeds file")
 	}
 }
 
@@ -88,6 +108,7 @@ func (c *Config) CheckFeeds(name, text string) (hosts map[string][]string, warni
 		}
 	}
 	p.warnOfUnusedEntries(name, file, c)
+	p.warnOfIdleTolerance(file, c)
 	return hosts, p.warnings, nil
 }
 

@@ -130,6 +130,7 @@ func (p *parser) parseConfig(r *raw) Config {
 		PriceURL:           parseOne(p, &r.PriceURL, parsePriceURL),
 		FetchPriceInterval: parseOne(p, &r.FetchPriceInterval, secondsUpTo(maxInterval)),
 		MaxDeviation:       parseOne(p, &r.MaxDeviation, feeds.ParsePPM),
+		QuorumTolerance:    parseOne(p, &r.QuorumTolerance, feeds.ParsePPM),
 		DeviationThreshold: parseOne(p, &r.DeviationThreshold, feeds.ParsePPM),
 		Heartbeat:          parseOne(p, &r.Heartbeat, durationIn(time.Second, maxHeartbeat)),
 		SettlePeriod:       parseOne(p, &r.SettlePeriod, secondsUpTo(maxPeriod)),
@@ -171,8 +172,11 @@ func (p *parser) checkRelations(r *raw, c *Config) {
 	if err := feeds.CheckTolerance(c.MedianTolerance, c.MaxDeviation); err != nil {
 		p.reject(&r.MedianTolerance, err)
 	}
-	if c.MedianTolerance > 0 && c.FeedsFile == "" && (c.PriceRule == source.First || len(c.Sources) < feeds.MinTolerant) {
-		p.warnf("GP_MEDIANTOLERANCE applies only with GP_PRICERULE=median and at least three sources in GP_SOURCES")
+	if err := feeds.CheckTolerance(c.QuorumTolerance, c.MaxDeviation); err != nil {
+		p.reject(&r.QuorumTolerance, err)
+	}
+	if c.FeedsFile == "" {
+		p.warnOfIdleTolerance(nil, c)
 	}
 	if !c.PrivateKey.IsZero() && c.KeyFile != "" {
 		p.reject(&r.KeyFile, errors.New("set GP_KEYFILE or GP_PRIVATEKEY, not both"))

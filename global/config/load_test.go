@@ -169,6 +169,7 @@ func allSettings() map[string]string {
 		"GP_PRICEURL":           "http://127.0.0.1:8080/mock",
 		"GP_FETCHPRICEINTERVAL": "20",
 		"GP_MAXDEVIATION":       "0.25%",
+		"GP_QUORUMTOLERANCE":    "10%",
 		"GP_DEVIATIONTHRESHOLD": "0.5%",
 		"GP_HEARTBEAT":          "24h",
 		"GP_SETTLEPERIOD":       "1h",
@@ -223,6 +224,7 @@ func TestLoadParsesEverySetting(t *testing.T) {
 		PriceURL:           "http://127.0.0.1:8080/mock",
 		FetchPriceInterval: 20 * time.Second,
 		MaxDeviation:       2500,
+		QuorumTolerance:    100_000,
 		DeviationThreshold: 5000,
 		Heartbeat:          24 * time.Hour,
 		SettlePeriod:       time.Hour,
@@ -337,14 +339,5 @@ func TestPairOrderKeepsTheConfiguredOrder(t *testing.T) {
 	c := mustLoad(t, map[string]string{"GP_PAIRS": "sol/usd, BTC-USD,ETH-USD"})
 	if got := fmt.Sprint(c.PairOrder(), c.Pairs); got != "[SOL-USD BTC-USD ETH-USD] [BTC-USD ETH-USD SOL-USD]" {
 		t.Errorf("PairOrder and Pairs = %s, want the configured order and then the sorted order", got)
-	}
-}
-
-func TestToleranceWithoutTheMedianRuleWarns(t *testing.T) { //nolint:paralleltest // a process has one environment
-	for rule, want := range map[string]int{"first": 1, "median": 0} {
-		c := mustLoad(t, map[string]string{"GP_MEDIANTOLERANCE": "25%", "GP_PRICERULE": rule})
-		if len(c.Warnings()) != want {
-			t.Errorf("rule %s: got the warnings %q, want %d", rule, c.Warnings(), want)
-		}
 	}
 }

@@ -16,7 +16,9 @@ func Preset(name string) ([]string, error) {
 			// Each has a bulk call. The direct ones also price USDT, and it takes five of them to outvote two wrong ones.
 			"GP_SOURCES=kraken,bitstamp,cryptocom,bitfinex,coinbase,binance:USDT,okx:USDT",
 			"GP_PRICERULE=median",
-			"GP_MEDIANTOLERANCE=35%", // at 25%, the worst recorded crash leaves a gap of two minutes
+			// With five points less on either, flaky exchanges and a node down miss the targets of "bench.sh crises".
+			"GP_MEDIANTOLERANCE=40%",
+			"GP_QUORUMTOLERANCE=20%",
 			"GP_FETCHPRICEINTERVAL=15s",
 			"GP_SETTLEPERIOD=5s",
 			"GP_FLUSHINTERVAL=5s",

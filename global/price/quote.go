@@ -15,6 +15,9 @@ type Quote struct {
 	Recorded bool
 	// MadeUp is true if the source has no recording of this pair and returned a synthetic price.
 	MadeUp bool
+	// Thin is true if the pair has a tolerance, but so many of its sources have failed or don't list it that the
+	// tolerance wouldn't survive the loss of another.
+	Thin bool
 	// Sources lists each source's result for the pair, in the order of GP_SOURCES or the pair's entry in
 	// GP_FEEDS.
 	Sources []SourcePrice

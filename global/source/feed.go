@@ -167,9 +167,10 @@ func (f *fetch) newQuote(fd *feed) price.Quote {
 	f.rejectFalseHalts(fd, q.Sources)
 	fd.dropOutdated(q.Sources, f.MaxDeviation)
 	q.Price, q.Err = fd.decide(q.Sources, f.MaxDeviation)
+	q.Thin = fd.isThin(q.Sources, f.MaxDeviation)
 	if q.Err != nil {
 		if fd.isHalted(q.Sources, f.MaxDeviation) {
-			q.Err = price.ErrHalted
+			q.Err, q.Thin = price.ErrHalted, false
 		} else if errors.Is(q.Err, errSourceFailed) {
 			q.Err = nil
 		}

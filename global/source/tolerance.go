@@ -1,6 +1,7 @@
 package source
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
@@ -32,6 +33,26 @@ func (fd *feed) tolerantMedian(results []price.SourcePrice, ppm uint64) price.Pr
 	}
 	copy(results, accepted)
 	return p
+}
+
+// isThin reports whether a feed has lost so many sources that tolerantMedian couldn't do without another. A feed
+// whose sources all work isn't thin, because the operator chose that few. Neither is one that has lost them all.
+func (fd *feed) isThin(results []price.SourcePrice, ppm uint64) bool {
+	if !fd.isTolerant(ppm) || !slices.ContainsFunc(results, hasBook) {
+		return false
+	}
+	working := 0
+	for _, s := range results {
+		isResting := errors.Is(s.Err, price.ErrNotAsked) || isHalted(s)
+		if isResting || withSpreadUpTo(s, fd.Tolerance).Err == nil {
+			working++
+		}
+	}
+	if working == len(results) {
+		return false
+	}
+	majority := countVoters(results, agreementOf(results, fd.Tolerance))/2 + 1
+	return working <= max(feeds.MinTolerant, fd.Minimum, majority)
 }
 
 // mayMislead reports whether an untrusted leg would get several votes against results that don't use it.

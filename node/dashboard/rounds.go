@@ -65,7 +65,7 @@ const disputed = "disputed"
 // observer formats a member's vote, with the given number of decimals for its deviation.
 func (t roundTables) observer(v *agreement.Verdict, member signing.Address, decimals int) observer {
 	vote := v.Of(member)
-	row := observer{Node: nodeOf(t.network, member), Far: vote.Stance == agreement.Outlier}
+	row := observer{Node: nodeOf(t.network, member), Far: vote.IsOutlier()}
 	if !vote.Price.IsZero() {
 		row.Price, row.Exact = t.format.Price(vote.Price), t.format.Exact(vote.Price)
 	}
@@ -83,7 +83,7 @@ func (t roundTables) observer(v *agreement.Verdict, member signing.Address, deci
 	return row
 }
 
-// IsFaulty reports whether the node failed to support the round's price.
+// IsFaulty reports whether the node was an outlier, or failed to support the round's price.
 func (o observer) IsFaulty() bool { return o.Flag != "" || o.Node.OfflineStatus != "" }
 
 // roundTables builds the tables of observations for one pair.

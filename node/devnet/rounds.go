@@ -128,7 +128,7 @@ func (o *outcome) faultyNodes(v *agreement.Verdict) (faults []string) {
 	for _, vote := range v.Votes() {
 		if name := o.Names.Label(vote.Member); vote.Price.IsZero() && v.Priced > 0 {
 			faults = append(faults, name+" sent no price")
-		} else if vote.Stance == agreement.Outlier {
+		} else if vote.IsOutlier() {
 			faults = append(faults, name+" is "+describeSkew(*v.Deviation(vote)))
 		}
 	}

@@ -69,6 +69,7 @@ type Snapshot struct {
 	Own        history.Own                    // History.Own, but Far is by the rule of safety_margin
 	Source     Source
 	Sources    []history.SourceState // History.Sources
+	Thin       []price.Quote         // History.Thin
 
 	RosterErr  error    // why the GP_SIGNERS file could not be applied
 	Journal    error    // why the journal can't be written, such as a full or hung disk
@@ -190,9 +191,13 @@ func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 	if skipped {
 		remedies = append(remedies, "Reduce GP_PAIRS, or use sources that return many pairs in one request.")
 	}
-	if slices.ContainsFunc(responses.Answers, func(a history.SourceAnswer) bool { return a.Far }) {
+	disagree := slices.ContainsFunc(responses.Answers, func(a history.SourceAnswer) bool { return a.Far })
+	if disagree && slices.ContainsFunc(q.Sources, func(s price.SourcePrice) bool { return s.Reused && s.Err == nil }) {
+		remedies = append(remedies, "The sources disagree, and a response is being reused. If the market has moved, "+
+			"the price resumes at the next refresh. To avoid such pauses, give the pair two working sources without refresh.")
+	} else if disagree {
 		remedies = append(remedies, "The sources disagree. To keep pricing in a volatile market, use GP_PRICERULE=median "+
-			"with at least three sources, and set GP_MEDIANTOLERANCE (such as 35%) or raise it. A pair's tolerance in "+
+			"with at least three sources, and set GP_MEDIANTOLERANCE (such as 40%) or raise it. A pair's tolerance in "+
 			"GP_FEEDS overrides that. If one source is wrong, remove it from GP_SOURCES or GP_FEEDS.")
 	}
 	if len(remedies) == 0 && q.Err != nil {

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -52,13 +54,13 @@ func quorumRules() []Rule {
 		Name:     "safety_margin",
 		Worst:    Warning,
 		evaluate: unlessInGrace(checkMargin),
-		Meaning:  "A member is online but doesn't help reach a quorum, so the network tolerates fewer failures.",
+		Meaning:  "A member is online, but its prices are missing or outliers, so the network may tolerate fewer failures.",
 		Remedy:   "Ask that member's operator to run 'gossip-price status', which checks its sources and signer.",
 	}, {
 		Name:     "own_prices",
 		Worst:    Warning,
 		evaluate: checkOwnPrices,
-		Meaning:  "This node's observations aren't contributing to signed prices.",
+		Meaning:  "This node's observations are outliers, or aren't contributing to signed prices.",
 		Remedy:   "Run 'gossip-price why latest' to compare this node with the others.",
 	}, {
 		Name:     "clock",
@@ -76,7 +78,7 @@ func quorumRules() []Rule {
 		Name:     "sources",
 		Worst:    Warning,
 		evaluate: checkSources,
-		Meaning:  "A source is failing, frozen or an outlier, or a pair depends on one source.",
+		Meaning:  "A source is failing, frozen or an outlier, or a pair has too few working sources.",
 		Remedy:   "If the problem persists in a calm market, replace the source in GP_SOURCES or GP_FEEDS.",
 	}, {
 		Name:     "live_prices",
@@ -191,7 +193,7 @@ func (s *Snapshot) firstMissed(last consensus.Round) consensus.Round {
 	return max(last+length, min(s.Excused+length, due))
 }
 
-// checkMargin warns about members that are online but persistently don't help. members_heard covers the
+// checkMargin warns about members that are online, but persistently outliers or absent. members_heard covers the
 // offline ones.
 func checkMargin(s *Snapshot) result {
 	v := checkProblems(members.Outlier, members.Absent)(s)
@@ -216,7 +218,7 @@ func checkOwnPrices(s *Snapshot) result {
 	case len(own.Far) > 0:
 		return warning("this node's prices are outliers: repeatedly more than %s from the median for %s",
 			global.Percent(s.Policy.MaxDeviation, -1), Named(own.Far, ", ")).withAdvice(
-			"This node disagrees with the network, so it doesn't help these pairs reach a quorum.",
+			"This node disagrees with the network, so it may skew these pairs or fail to help them reach a quorum.",
 			"Compare GP_SOURCES and GP_FEEDS with the other nodes. 'gossip-price why latest' shows each source's price.")
 	case own.Rounds < minCompared:
 		return ok("too early to compare: %s so far", global.Plural(own.Rounds, "round"))
@@ -296,7 +298,7 @@ func explainMissing(source *Source) (cause, remedy string) {
 }
 
 // checkSources warns about sources that are frozen, or that have failed or been outliers for missedRounds
-// consecutive rounds, and about pairs that are down to one source. A source whose rate limit forces it to skip
+// consecutive rounds, and about pairs that have too few left. A source whose rate limit forces it to skip
 // pairs is only mentioned: checkPrice warns if that leaves a pair without a price.
 func checkSources(s *Snapshot) result {
 	var names, details, meanings []string
@@ -344,11 +346,33 @@ func checkSources(s *Snapshot) result {
 				"Give the pair a second working source. To accept a single one, list only that in the pair's GP_FEEDS entry.")
 		}
 	}
+	if len(s.Thin) > 0 {
+		details = append(details, describeThin(s.Thin))
+		meanings = append(meanings, "A pair with so few sources may get no price in a crash.")
+		remedies = append(remedies, "Add sources that list the pair to GP_SOURCES or its GP_FEEDS entry. "+
+			"To accept the few that it has, list only those in that entry.")
+	}
 	if len(details) == 0 {
 		return ok("%s, no persistent problems%s", global.Plural(len(s.Sources), "source"), limited)
 	}
 	return warning("%s%s", heading, strings.Join(details, "; ")).
 		withAdvice(strings.Join(meanings, " "), strings.Join(slices.Compact(remedies), " "))
+}
+
+// describeThin names the pairs that have too few sources, and the sources that the first one has left.
+func describeThin(quotes []price.Quote) string {
+	var pairs []price.Pair
+	for i := range quotes {
+		pairs = append(pairs, quotes[i].Pair)
+	}
+	var priced []string
+	for _, answer := range history.SourcesOf(quotes[0], 0).Answers {
+		if answer.Price != nil {
+			priced = append(priced, answer.Label())
+		}
+	}
+	return fmt.Sprintf("too few sources for the tolerance of %s: only %d of %d price %s (%s)",
+		Named(pairs, ", "), len(priced), len(quotes[0].Sources), pairs[0], cmp.Or(strings.Join(priced, ", "), "none"))
 }
 
 // devnetNetwork is the network name that the devnet command uses. A devnet ignores GP_PRICEURL.

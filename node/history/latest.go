@@ -239,7 +239,8 @@ func (h *History) whyMissing(v *agreement.Verdict) string {
 	case v.Priced < v.Quorum:
 		return fmt.Sprintf("received only %d of %d required observations", v.Priced, v.Quorum)
 	case v.Agreeing < v.Quorum:
-		text := fmt.Sprintf("only %d of %d observations agree (quorum is %d)", v.Agreeing, v.Priced, v.Quorum)
+		text := fmt.Sprintf("only %d of %d observations agree within %s (quorum is %d)",
+			v.Agreeing, v.Priced, global.Percent(v.Limit, -1), v.Quorum)
 		if v.IsTie() {
 			text += ", and no price has a majority"
 		}

@@ -229,7 +229,7 @@ func describeObservation(o *consensus.Observation, only price.Pair, verdicts []a
 			continue
 		}
 		v := agreement.Find(verdicts, pair)
-		far := v != nil && v.Of(o.Observer).Stance == agreement.Outlier
+		far := v != nil && v.Of(o.Observer).IsOutlier()
 		prices = append(prices, ObservedPrice{Pair: pair, Price: o.Prices[i], Far: far})
 	}
 	return Observation{Observer: o.Observer, ObservedTime: consensus.Time{Time: o.ObservedAt}, Prices: prices}

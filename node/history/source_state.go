@@ -20,6 +20,8 @@ type sourceTrackers struct {
 	round    consensus.Round  // round of the last fetch
 	trackers []*sourceTracker // in order of first use
 	fetched  cursor           // the pairs fetched so far; bounded by GP_PAIRS
+
+	thin map[price.Pair]thinPair // bounded by GP_PAIRS and their legs
 }
 
 // sourceTracker tracks the health of one price source.
@@ -57,6 +59,7 @@ func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.R
 	quotes = WithLegs(quotes)
 	for k := range quotes {
 		q := &quotes[k]
+		t.recordThin(q)
 		all := mediansOf(q)
 		for i := range q.Sources {
 			t.tracker(q.Sources[i].Source).recordResult(round, q, &q.Sources[i], &all)

@@ -61,7 +61,7 @@ func (h *History) wasIncluded(a *attempt) (hasResult, included bool) {
 
 // isOutvoted reports whether a quorum settled a pair while this node was an outlier.
 func (h *History) isOutvoted(v *agreement.Verdict) bool {
-	return v.Agreeing < v.Priced && v.Settled() && v.Of(h.self).Stance == agreement.Outlier
+	return !v.IsUnanimous() && v.Settled() && v.Of(h.self).IsOutlier()
 }
 
 // isNewMember reports whether this node joined within the tally window. A proposer that received the new

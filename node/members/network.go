@@ -234,10 +234,10 @@ func (m *Members) differences(h *heartbeat) (texts []string) {
 	if m.own == nil || maps.Equal(m.own.Status.GetSettings(), h.Status.GetSettings()) {
 		return nil
 	}
-	ours := m.own.Status.GetSettings()
+	ours, others := settingsOf(m.own), settingsOf(h)
 	dated := m.own.Status.GetRoster() != nil || h.Status.GetRoster() != nil && !m.policy.Open()
 	for _, name := range slices.Sorted(maps.Keys(ours)) {
-		theirs, reported := h.Status.GetSettings()[name]
+		theirs, reported := others[name]
 		switch {
 		case !reported || theirs == ours[name]:
 		case dated && (name == signersSetting || name == quorumSetting): // checkRosters compares these
@@ -248,6 +248,13 @@ func (m *Members) differences(h *heartbeat) (texts []string) {
 		}
 	}
 	return texts
+}
+
+// settingsOf returns the settings in a heartbeat. A node omits GP_QUORUMTOLERANCE if it has none, or doesn't know it.
+func settingsOf(h *heartbeat) map[string]string {
+	settings := map[string]string{"GP_QUORUMTOLERANCE": "unset"}
+	maps.Copy(settings, h.Status.GetSettings())
+	return settings
 }
 
 // printable truncates an untrusted string from another member and makes it safe to print.

@@ -148,10 +148,10 @@ func (p *parser) parseTolerance(text string) (uint64, error) {
 	return ppm, cmp.Or(err, CheckTolerance(ppm, p.MaxDeviation))
 }
 
-// CheckTolerance rejects a median's tolerance that is set, but too low to have any effect.
+// CheckTolerance rejects a tolerance that is set, but too low to have any effect.
 func CheckTolerance(ppm, maxDeviation uint64) error {
 	if ppm > 0 && ppm < maxDeviation {
-		return errors.New("it can only widen GP_MAXDEVIATION: want at least that value, such as 35%")
+		return errors.New("it can only widen GP_MAXDEVIATION: want at least that value")
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // sourcesCheck runs doctor with a feeds file in which API stands for a mock's URL, and returns its sources check.
@@ -108,5 +109,23 @@ pairs:
 		if got.State != warning || !strings.Contains(got.Detail+got.Remedy, want) {
 			t.Errorf("got %+v, want a warning that contains %q", got, want)
 		}
+	}
+}
+
+func TestThinPairIsReportedUnlessItsEntryListsOnlyWorkingSources(t *testing.T) {
+	t.Parallel()
+	const file = `
+sources:
+  a: &fund {url: 'API', price: $.nav, pair: ACME-USD}
+  b: *fund
+  c: *fund
+  broken: {<<: *fund, price: $.missing}
+pairs: {ACME-USD: {tolerance: 10%%, sources: [%s]}}`
+	got := sourcesCheck(t, fmt.Sprintf(file, "a, b, c, broken"), "ACME-USD")
+	if got.State != health.Warning || !message.Mentions(got.Detail, "3 of 4…ACME-USD…a, b, c") {
+		t.Errorf("got %+v, want a warning that names the pair and its three sources", got)
+	}
+	if got := sourcesCheck(t, fmt.Sprintf(file, "a, b, c"), "ACME-USD"); got.Name != "" {
+		t.Errorf("got %+v, want no warning", got)
 	}
 }

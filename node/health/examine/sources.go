@@ -48,13 +48,14 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 		check.Detail += fmt.Sprintf("\n%s %s\n  %s", q.Pair, outcome, responses)
 	}
 	warnings := e.adviseBounds(quotes)
-	if snapshot.Sources = soleSources(quotes); len(snapshot.Sources) > 0 {
-		sole := health.Judge("sources", snapshot)
+	snapshot.Sources = soleSources(quotes)
+	snapshot.Thin = slices.DeleteFunc(slices.Clone(history.WithLegs(quotes)), func(q price.Quote) bool { return !q.Thin })
+	if few := health.Judge("sources", snapshot); few.State != health.OK {
 		for _, advice := range warnings { // both belong to the sources check, which may appear only once
-			sole.Detail += "\n" + advice.Detail
-			sole.Remedy += "\n" + advice.Remedy
+			few.Detail += "\n" + advice.Detail
+			few.Remedy += "\n" + advice.Remedy
 		}
-		warnings = []health.Check{sole}
+		warnings = []health.Check{few}
 	}
 	return append([]health.Check{check, health.Judge("live_prices", snapshot)}, warnings...)
 }

@@ -20,12 +20,13 @@ type Stance uint8
 
 // The possible values of Stance.
 const (
-	NotAsked Stance = iota // it was not one of the attempt's observers, or the pair is halted
-	Pending                // its observation may still arrive
-	Absent                 // its observation didn't arrive
-	NoPrice                // its observation in the round's first attempt has no price for the pair
-	Disputed               // no price has a majority, so nobody can tell whether this one is right
-	Outlier                // its price is more than GP_MAXDEVIATION from the median
+	NotAsked  Stance = iota // it was not one of the attempt's observers, or the pair is halted
+	Pending                 // its observation may still arrive
+	Absent                  // its observation didn't arrive
+	NoPrice                 // its observation in the round's first attempt has no price for the pair
+	Disputed                // no price has a majority, so nobody can tell whether this one is right
+	Outlier                 // its price is too far from the median to support it
+	Tolerated               // its price is more than GP_MAXDEVIATION from the median, but GP_QUORUMTOLERANCE lets it agree
 	Agrees
 )
 
@@ -38,6 +39,9 @@ type Vote struct {
 
 // IsMissing reports whether the member should have sent a price, but didn't.
 func (v Vote) IsMissing() bool { return v.Stance == Absent || v.Stance == NoPrice }
+
+// IsOutlier reports whether the price is more than GP_MAXDEVIATION from the median, even if it supports the median.
+func (v Vote) IsOutlier() bool { return v.Stance == Outlier || v.Stance == Tolerated }
 
 // Verdict is the outcome of one attempt for one pair. It is immutable. A node keeps 17 rounds of verdicts for up
 // to 1,000 pairs, so whatever the pairs have in common is in the poll. The zero value has none, and is unusable.
@@ -56,15 +60,16 @@ type Verdict struct {
 	Halted   bool               // this node's sources report a halt, and no quorum has settled the pair
 	Final    bool               // no further message can change the verdict
 	isSplit  bool               // there is no median, and the prices form several groups
+	isLoose  bool               // some of the agreeing votes are Tolerated
 }
 
 // poll holds an attempt's votes on a list of pairs.
 type poll struct {
 	consensus.Attempt
 	Quorum int
-	Open   bool // anyone may observe, so only those who did have a vote
+	Open   bool   // anyone may observe, so only those who did have a vote
+	Limit  uint64 // how far the median may be from a price that agrees with it, in ppm
 
-	limit  uint64  // GP_MAXDEVIATION in ppm
 	voters []voter // sorted by member
 }
 
@@ -95,7 +100,7 @@ type Evidence struct {
 
 // Judge returns the verdict for each of the pairs, which must be sorted.
 func Judge(policy *consensus.Policy, e *Evidence, pairs []price.Pair) []Verdict {
-	p := &poll{Attempt: e.Attempt, Quorum: policy.In(e.Round).Quorum, Open: policy.Open(), limit: policy.MaxDeviation}
+	p := &poll{Attempt: e.Attempt, Quorum: policy.In(e.Round).Quorum, Open: policy.Open(), Limit: policy.AgreementLimit()}
 	members := slices.Clone(policy.Observers(e.Attempt))
 	for _, o := range e.Observations {
 		members = append(members, o.Observer)
@@ -116,6 +121,9 @@ func Judge(policy *consensus.Policy, e *Evidence, pairs []price.Pair) []Verdict 
 		isComplete := e.Complete && !isEarly
 		hasAll := !p.Open && v.hasAllVotes()
 		v.decide((e.Running || isEarly) && !hasAll)
+		if p.Limit > policy.MaxDeviation {
+			v.markTolerated(policy.MaxDeviation)
+		}
 		if isComplete {
 			v.markAbsent()
 		}
@@ -241,7 +249,7 @@ func (v *Verdict) decide(mayChange bool) {
 		}
 		v.Priced++
 		*stance = Outlier
-		if v.Median.Within(observed, v.limit) {
+		if v.Median.Within(observed, v.Limit) {
 			*stance = Agrees
 			v.Agreeing++
 		}
@@ -252,6 +260,19 @@ func (v *Verdict) decide(mayChange bool) {
 	hasMajority := 2*v.Agreeing > v.Voters() || 2*v.Agreeing == v.Voters() && v.Priced < v.Voters() && !mayChange
 	if !v.Signed && v.Agreeing < v.Quorum && !hasMajority {
 		v.dispute()
+	}
+}
+
+// markTolerated finds the outliers among the agreeing votes. It needs a quorum, because the median of fewer prices
+// may be that of a faulty member.
+func (v *Verdict) markTolerated(maxDeviation uint64) {
+	if v.Agreeing < v.Quorum {
+		return
+	}
+	for _, of := range v.voters {
+		if of.stances[v.index] == Agrees && !v.Median.Within(of.prices[v.index], maxDeviation) {
+			of.stances[v.index], v.isLoose = Tolerated, true
+		}
 	}
 }
 
@@ -294,7 +315,7 @@ func (v *Verdict) groups() (groups [][]Vote) {
 	}
 	slices.SortStableFunc(disputed, func(a, b Vote) int { return a.Price.Compare(b.Price) })
 	for start, end := 0, 0; start < len(disputed); start = end {
-		for end < len(disputed) && disputed[start].Price.Within(disputed[end].Price, v.limit) {
+		for end < len(disputed) && disputed[start].Price.Within(disputed[end].Price, v.Limit) {
 			end++
 		}
 		groups = append(groups, disputed[start:end])
@@ -326,6 +347,9 @@ func Find(verdicts []Verdict, pair price.Pair) *Verdict {
 func (v *Verdict) Settled() bool {
 	return v.Signed || v.Halted || v.Quiet != nil && v.Agreeing >= v.Quorum
 }
+
+// IsUnanimous reports whether every member has a price, and none is an outlier.
+func (v *Verdict) IsUnanimous() bool { return v.Agreeing == v.Voters() && !v.isLoose }
 
 // Voters returns the number of votes.
 func (v *Verdict) Voters() int { return len(v.voters) }
@@ -378,14 +402,21 @@ func Deviation(p, median price.Price) int64 { return median.Parts(median, p) - m
 // Fault describes why a vote doesn't support the median, as in "is 3.00% above the median". It returns "" for a
 // disputed vote, and if nothing is known against the member.
 func (v *Verdict) Fault(vote Vote) string {
-	switch {
-	case vote.Stance == Absent:
+	switch vote.Stance {
+	case Absent:
 		return "sent no observation"
-	case vote.Stance == NoPrice:
+	case NoPrice:
 		return "has no price for it"
-	case vote.Stance != Outlier:
+	case Outlier:
+		return v.DescribeDeviation(vote)
+	default:
 		return ""
-	case vote.Price.Compare(v.Median) < 0:
+	}
+}
+
+// DescribeDeviation says how far an outlier is off, as in "is 3.00% above the median".
+func (v *Verdict) DescribeDeviation(vote Vote) string {
+	if vote.Price.Compare(v.Median) < 0 {
 		return "is " + global.Percent(-*v.Deviation(vote), 2) + " below the median"
 	}
 	return "is " + global.Percent(*v.Deviation(vote), 2) + " above the median"

@@ -46,7 +46,7 @@ func evidence(quorum int, complete bool, prices []string) (*consensus.Policy, *a
 func summarize(v *agreement.Verdict) string {
 	letters := map[agreement.Stance]string{
 		agreement.NotAsked: ".", agreement.Pending: "p", agreement.Absent: "-", agreement.NoPrice: "0",
-		agreement.Disputed: "?", agreement.Outlier: "X", agreement.Agrees: "a",
+		agreement.Disputed: "?", agreement.Outlier: "X", agreement.Tolerated: "x", agreement.Agrees: "a",
 	}
 	var b strings.Builder
 	for _, vote := range v.Votes() {
@@ -238,6 +238,25 @@ func TestFaultSaysWhyAVoteDoesNotCount(t *testing.T) {
 	} {
 		if got := v.Fault(v.Votes()[i]); got != want {
 			t.Errorf("member %d: got %q, want %q", i, got, want)
+		}
+	}
+}
+
+func TestToleratedOutlierAgreesButIsNamed(t *testing.T) {
+	t.Parallel()
+	for prices, want := range map[string]string{
+		"100 100 100 101": "aaaa 4 agree on 100, final",
+		"100 100 100 96":  "aaax 4 agree on 100, final",
+		"100 100 104 130": "aaxX 3 agree on 100, final",
+		"100 100 96 -":    "aax- 3 agree on 100, final",
+		"100 96 - -":      "aa-- 2 agree on 96, final", // nobody can tell which of the two is off
+		"100 104 150 156": "???? 2 agree on 0, final, tie",
+	} {
+		policy, e := evidence(3, true, strings.Fields(prices))
+		policy.QuorumTolerance = 200_000
+		v := &agreement.Judge(policy, e, []price.Pair{eth})[0]
+		if got := summarize(v); got != want || v.IsUnanimous() != strings.HasPrefix(want, "aaaa") {
+			t.Errorf("%s: got %q (unanimous: %t), want %q", prices, got, v.IsUnanimous(), want)
 		}
 	}
 }

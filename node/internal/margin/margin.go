@@ -104,7 +104,7 @@ func Weakest(n *members.Network, verdicts []*agreement.Verdict) (weakest *member
 
 // isAlike reports whether two pairs fared the same. Most do, so skipping them saves most of the work.
 func isAlike(a, b *agreement.Verdict) bool {
-	isUnanimous := a.Agreeing == a.Voters() && b.Agreeing == a.Agreeing
+	isUnanimous := a.IsUnanimous() && b.IsUnanimous()
 	return a.Attempt == b.Attempt && a.Settled() && b.Settled() && (isUnanimous || a.HasSameStances(b))
 }
 

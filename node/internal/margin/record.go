@@ -58,7 +58,7 @@ func countRound(p *members.Participation, member signing.Address, verdicts []*ag
 	}
 	p.Rounds += count(func(vote agreement.Vote) bool { return vote.Stance != agreement.NotAsked })
 	p.Observed += count(func(vote agreement.Vote) bool { return !vote.Price.IsZero() })
-	p.Outliers += count(func(vote agreement.Vote) bool { return vote.Stance == agreement.Outlier })
+	p.Outliers += count(agreement.Vote.IsOutlier)
 }
 
 // Tracker reports other members that are online, but persistently disagree or send no price. The zero value is
@@ -110,7 +110,9 @@ func suspectPairs(n *members.Network) (suspects [][]*agreement.Verdict) {
 				break
 			} else if !v.Median.IsZero() || v.IsTie() {
 				verdicts = append(verdicts, v)
-				divided += min(1, v.Voters()-v.Agreeing)
+				if !v.IsUnanimous() {
+					divided++
+				}
 			}
 		}
 		if divided > 1 {
@@ -136,7 +138,7 @@ func findFaults(
 		for i := 0; i < len(verdicts) && f.of < recentRounds; i++ {
 			v := verdicts[i]
 			vote := v.Of(member)
-			failed := vote.Stance == agreement.Outlier
+			failed := vote.IsOutlier()
 			if kind == members.Absent {
 				failed = vote.IsMissing() && v.Round.Start().After(offline)
 			} else if vote.Price.IsZero() { // an overloaded node rotates through its pairs
@@ -158,7 +160,7 @@ func newProblem(n *members.Network, member signing.Address, kind members.Kind, f
 	f := slices.MaxFunc(faults, func(a, b fault) int { return a.rounds - b.rounds })
 	text := fmt.Sprintf("is online, but this node received no %s price from it", f.last.Pair)
 	if kind == members.Outlier {
-		text = fmt.Sprintf("is an outlier (%s %s)", f.last.Pair, f.last.Fault(f.last.Of(member)))
+		text = fmt.Sprintf("is an outlier (%s %s)", f.last.Pair, f.last.DescribeDeviation(f.last.Of(member)))
 	}
 	text = fmt.Sprintf("%s %s in %d of the last %d rounds", n.Names.Label(member), text, f.rounds, f.of)
 	if len(faults) > 1 {

@@ -16,7 +16,7 @@ import (
 // fingerprint. If before is not nil, lines that were added or removed since then start with + or -.
 func (n *Network) Review(before *Network, now time.Time) string {
 	var text strings.Builder
-	lines, previous := n.describe(), cmp.Or(before, n).describe()
+	lines, previous := n.describe(now), cmp.Or(before, n).describe(now)
 	for _, line := range previous {
 		if !slices.Contains(lines, line) {
 			text.WriteString("- " + line + "\n")
@@ -36,7 +36,7 @@ func (n *Network) Review(before *Network, now time.Time) string {
 	return text.String() + "\nFingerprint: " + n.Fingerprint() + "\n"
 }
 
-func (n *Network) describe() (lines []string) {
+func (n *Network) describe(now time.Time) (lines []string) {
 	add := func(kind, text string) { lines = append(lines, fmt.Sprintf("%-9s %s", kind, text)) }
 	members := n.Roster.MemberLines()
 	slices.SortFunc(members, func(a, b roster.MemberLine) int { return a.Line - b.Line })
@@ -61,7 +61,18 @@ func (n *Network) describe() (lines []string) {
 	for _, host := range slices.Sorted(maps.Keys(n.hosts)) {
 		add("host", host+" receives "+cmp.Or(strings.Join(n.hosts[host], ", "), "no secret"))
 	}
-	return lines
+	if tolerance := n.config.QuorumTolerance; tolerance > n.config.MaxDeviation {
+		for _, period := range n.Roster.PeriodsFrom(now) {
+			// They can report just a quorum of observations, and half of those decide the lower median.
+			colluding := (period.Quorum + 1) / 2
+			if colluding == period.Quorum { // a single member can sign anything
+				continue
+			}
+			add("risk", fmt.Sprintf("%s of %d can move a price by up to %s (GP_QUORUMTOLERANCE)",
+				global.Plural(colluding, "colluding member"), len(period.Members), global.Percent(tolerance, -1)))
+		}
+	}
+	return slices.Compact(lines)
 }
 
 func dated(word string, date time.Time) string {

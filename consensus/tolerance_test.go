@@ -1,0 +1,54 @@
+package consensus_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/gossip-price/gossip-price/consensus/wire"
+)
+
+// Of four members, the first is faulty. It proposes any price, and may omit an honest observation. The expected
+// decisions are rules 4.5 and 4.10 in plain integers. At 1%, they are those of every release up to fab73d3.
+// FuzzNetwork checks that the signed prices lie between honest observations.
+func TestQuorumToleranceDecidesWhichReportsAreSigned(t *testing.T) {
+	t.Parallel()
+	const runs, quorum, self = 500, 3, 1
+	for tolerance, percent := range map[uint64]int{0: 1, 200_000: 20} {
+		g := newGroup(t, 4, quorum)
+		g.policy.QuorumTolerance = tolerance
+		outcomes := map[[2]bool]int{}
+		for seed := range uint64(runs) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			prices, reported := make([]int, len(g.keys)), []int{}
+			omitted := 1 + random.IntN(len(g.keys))
+			var observations []*wire.Observation
+			for i := range prices {
+				prices[i] = 1000 + 5*percent*(random.IntN(9)-4) + random.IntN(2) // often just at or beyond the limit
+				if i != omitted {
+					reported = append(reported, prices[i])
+					observations = append(observations, g.observation(i, fmt.Sprintln("ETH-USD", prices[i])))
+				}
+			}
+			slices.Sort(reported)
+			median := reported[(len(reported)-1)/2]
+			isFar := func(p int) bool { return 100*max(median-p, p-median) > percent*p }
+			isSupported := len(slices.DeleteFunc(reported, isFar)) >= quorum
+			want := [2]bool{isSupported, isSupported && !isFar(prices[self])}
+
+			e := g.engine(self)
+			_, err := e.Observe(start(), start(), first(), quotes(t, fmt.Sprintln("ETH-USD", prices[self])))
+			g.must(err)
+			err = e.ReceiveReport(start(), g.Encode(g.Report([]string{"ETH-USD"}, observations, g.keys[0])))
+			signatures := len(step(t, e, start()).Attestations) + len(step(t, e, start().Add(stage)).Attestations)
+			if got := [2]bool{err == nil, signatures > 0}; got != want {
+				t.Errorf("%d%%, %v without member %d: accepted and co-signed are %v, want %v", percent, prices, omitted, got, want)
+			}
+			outcomes[want]++
+		}
+		if len(outcomes) != 3 {
+			t.Errorf("%d%%: got the outcomes %v, want reports that are ignored, only accepted, and co-signed", percent, outcomes)
+		}
+	}
+}
