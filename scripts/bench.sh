@@ -20,9 +20,11 @@
 #          One run of the read benchmark, by default with a million rows, which needs ten times the space.
 #        scripts/bench.sh speedup
 #          The read benchmark and the CPU per signed price, compared with 294d75b. It takes about 25 minutes.
-#        scripts/bench.sh crises DIR
+#        scripts/bench.sh crises DIR [TABLE [NAME=VALUE...]]
 #          Rounds lost, gaps and price errors with the defaults and the onchain preset, on the recordings in DIR.
 #          Each is a .csv file with a time column and a price column for each of two to seven exchanges.
+#          TABLE selects one table: recordings, sources (faulty exchanges) or nodes (faults that differ from node to
+#          node). The settings change the preset, as in GP_QUORUMTOLERANCE=10%.
 #        scripts/bench.sh relay
 #          Delay and cost of getting a generated crash on chain while gas spikes.
 #        scripts/bench.sh input
@@ -38,7 +40,8 @@
 #         all seven, and USDT conversion. A last trade is held for up to ten minutes. October 2025 includes a futures
 #         contract and a thin book, and one USDC column is derived from BTC prices. A sample that lasts a round or
 #         longer gets one attempt, in which all nodes see the same prices, so gaps in hourly recordings are upper
-#         bounds.
+#         bounds. The nodes table models seven exchanges, evenly spaced between a recording's first and last column,
+#         and skips recordings with less than one sample per round.
 #         The recordings come from public GitHub repositories. The hourly ones are CryptoDataDownload's. March 2023
 #         is from PrashanthBhaskara/IAQF2026, cl8550-crypto/iaqf_analysis, JonasWooh/IAQF_Temp and nl2992/IAQF_2026,
 #         and October 2025 from aaronwu2017/TheGlory.
@@ -176,10 +179,12 @@ case ${1:-} in
     exit "$status"
     ;;
   crises)
-    TEST_CRISES=$(cd "$OLDPWD" && [ -n "${2:-}" ] && cd "$2" && pwd) || die "usage: scripts/bench.sh crises DIR"
-    export TEST_CRISES GOGC=400
-    say "expect about five minutes per day of one-minute samples, and two more per recording for the faults"
-    measure '^TestPresetKeepsPricingThroughRecordings$' ./test/crises | sed -u 's/^| Added/\n&/'
+    usage="usage: scripts/bench.sh crises DIR [recordings|sources|nodes [NAME=VALUE...]]"
+    TEST_CRISES=$(cd "$OLDPWD" && [ -n "${2:-}" ] && cd "$2" && pwd) || die "$usage"
+    [[ ${3:-nodes} =~ ^(recordings|sources|nodes)$ ]] || die "$usage"
+    export TEST_CRISES TEST_CRISES_SETTINGS="${*:4}" GOGC=400
+    say "expect about five minutes per day of one-minute samples, and four more per recording for the faults"
+    measure "^TestPresetKeepsPricingThroughRecordings\$/${3:-}" ./test/crises | sed -u 's/^| Added/\n&/'
     ;;
   relay) measure '^TestCrashReachesConsumersInTime$' ./node/relay ;;
   input)

@@ -16,36 +16,48 @@ import (
 	"github.com/gossip-price/gossip-price/test/crises"
 )
 
-// The preset's targets. The gap applies to recordings with a sample at least every minute.
-const (
-	maxLostPercent = 2
-	maxGap         = 2 * time.Minute
-)
+// maxLostPercent is the preset's target without an added fault, for the rounds in which the market isn't thin.
+const maxLostPercent = 2
+
+// tunedOn lists the episodes on which the preset must meet the targets of nodeFaults. Its quorum tolerance was chosen
+// on these, so the others show how well that choice holds.
+var tunedOn = []string{"aave-2025-10-10", "atom-2025-10-10", "generated"}
 
 type episode struct {
 	name string
 	crises.Recording
 }
 
-// This is the benchmark behind "scripts/bench.sh crises". It prints two tables, in which each cell is
-// "defaults / preset".
+// This is the benchmark behind "scripts/bench.sh crises". Each subtest prints a table.
 func TestPresetKeepsPricingThroughRecordings(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	dir := os.Getenv("TEST_CRISES")
 	if dir == "" {
 		t.Skip("run scripts/bench.sh crises DIR")
 	}
 	episodes := append(readEpisodes(t, dir), episode{"generated", crises.Crash(1, time.Hour)})
-	const columns = "Rounds lost | Longest gap | Worst error | Out of range |\n|---|---|---|---|---|---|"
-	fmt.Fprintln(t.Output(), "| Recording (defaults / preset) | Exchanges, sampling |", columns)
+	t.Run("recordings", func(t *testing.T) { compareRecordings(t, episodes) })
+	t.Run("sources", func(t *testing.T) { compareSourceFaults(t, episodes) })
+	t.Run("nodes", func(t *testing.T) { compareNodeFaults(t, episodes) })
+}
+
+const columns = "Rounds lost | Longest gap | Worst error | Out of range |\n|---|---|---|---|---|---|"
+
+func compareRecordings(t *testing.T, episodes []episode) {
+	fmt.Fprintln(t.Output(), "| Recording (defaults / preset) | Exchanges, sampling, thin rounds |", columns)
 	for _, e := range episodes {
 		usual, preset := measure(t, e.Recording, defaults, fault{}), measure(t, e.Recording, onchain, fault{})
-		printRow(t, fmt.Sprintf("%s | %d, %s", e.name, len(e.Samples[0]), formatDuration(e.Step)), usual, preset)
-		if preset.lostPercent() > maxLostPercent || e.Step <= time.Minute && preset.gap > maxGap || preset.outside > 0 {
-			t.Errorf("%s: got %+v with the preset, want at most %d%% lost, gaps up to %s and no price out of range",
-				e.name, preset, maxLostPercent, maxGap)
+		market := fmt.Sprintf("%d, %s, %d%%", len(e.Samples[0]), formatDuration(e.Step), 100*preset.thin/preset.rounds)
+		printRow(t, e.name+" | "+market, usual, preset)
+		liquid := score{rounds: preset.rounds - preset.thin, lost: preset.lost - preset.lostThin}
+		showsGaps := e.Step <= time.Minute
+		if liquid.lostPercent() > maxLostPercent || showsGaps && preset.liquidGap > maxGap || preset.outside > 0 {
+			t.Errorf("%s: got %+v with the preset, want no price out of range and, unless the market is thin, "+
+				"at most %d%% lost and gaps up to %s", e.name, preset, maxLostPercent, maxGap)
 		}
 	}
+}
 
+func compareSourceFaults(t *testing.T, episodes []episode) {
 	fmt.Fprintln(t.Output(), "| Added fault (defaults / preset) | Exchanges |", columns)
 	for _, f := range append(slices.Clone(faults), fault{name: "10% of requests hang", hangs: 0.1}) {
 		for exchanges := 2; exchanges <= crises.MaxExchanges; exchanges++ {
@@ -64,12 +76,47 @@ func TestPresetKeepsPricingThroughRecordings(t *testing.T) { //nolint:parallelte
 	}
 }
 
-// measure is like replay, but if the recording is fine enough, each response is up to a second old.
-func measure(t *testing.T, r crises.Recording, preset string, f fault) score {
+func compareNodeFaults(t *testing.T, episodes []episode) {
+	fmt.Fprintln(t.Output(), "| Added fault (preset without / with its quorum tolerance) | Seven exchanges |", columns)
+	for _, e := range episodes {
+		if e.Step >= shortRound {
+			continue
+		}
+		market := e.name
+		if len(e.Samples[0]) < crises.MaxExchanges {
+			e.Recording, market = e.Modelled(), "modelled from "+e.name
+		}
+		worst := e.Worst(time.Hour)
+		for _, f := range nodeFaults {
+			draws := uint64(1)
+			if f.bans > 0 { // a few overlapping bans decide the result
+				draws = 4
+			}
+			var narrow, preset score
+			for f.seed = range draws {
+				narrow.add(measure(t, worst, onchain, f.fault, "GP_QUORUMTOLERANCE="))
+				preset.add(measure(t, worst, onchain, f.fault))
+			}
+			printRow(t, f.name+" | "+market, narrow, preset)
+			missesTarget := preset.lostPercent() > f.maxLostPercent || preset.gap > maxGap
+			if missesTarget && slices.Contains(tunedOn, e.name) || preset.outside > 0 {
+				t.Errorf("%s, %s: got %+v, want at most %.0f%% lost, gaps up to %s and no price out of range",
+					f.name, market, preset, f.maxLostPercent, maxGap)
+			}
+		}
+	}
+}
+
+// measure is like replay, but the command line can change the preset. If the recording is fine enough, each response
+// is up to a second old.
+func measure(t *testing.T, r crises.Recording, preset string, f fault, settings ...string) score {
 	if r.Step < shortRound {
 		f.maxAge = time.Second
 	}
-	return replay(t, r, preset, f)
+	if preset == onchain {
+		settings = append(strings.Fields(os.Getenv("TEST_CRISES_SETTINGS")), settings...)
+	}
+	return replay(t, r, preset, f, settings...)
 }
 
 func readEpisodes(t *testing.T, dir string) (episodes []episode) {
@@ -94,8 +141,6 @@ func (s *score) add(more score) {
 	s.outside += more.outside
 	s.gap, s.off = max(s.gap, more.gap), max(s.off, more.off)
 }
-
-func (s *score) lostPercent() float64 { return 100 * float64(s.lost) / float64(s.rounds) }
 
 func printRow(t *testing.T, title string, a, b score) {
 	fmt.Fprintf(t.Output(), "| %s | %.1f%% / %.1f%% | %s / %s | %.1f%% / %.1f%% | %d / %d |\n", title,

@@ -27,10 +27,33 @@ func TestPresetSignsEveryRoundOfACrash(t *testing.T) { //nolint:paralleltest // 
 	}
 }
 
+func TestPresetKeepsPricingWhenNodesSeeDifferentExchanges(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	crash := crises.Crash(1, 10*time.Minute)
+	for _, f := range nodeFaults {
+		if s := replay(t, crash, onchain, f.fault); s.lostPercent() > f.maxLostPercent || s.gap > maxGap || s.outside > 0 {
+			t.Errorf("%s: got %+v, want at most %.0f%% lost, gaps up to %s and no price out of range", f.name, s, f.maxLostPercent, maxGap)
+		}
+	}
+	f := nodeFaults[0]
+	if s := replay(t, crash, onchain, f.fault, "GP_QUORUMTOLERANCE="); s.lostPercent() <= f.maxLostPercent {
+		t.Errorf("%s: got %+v without the quorum tolerance, want a crash that is harsh enough to need it", f.name, s)
+	}
+}
+
+// Two exchanges must agree closely, and three need not.
+func TestReplaySeparatesLossesInAThinMarket(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	r := crises.Recording{Step: time.Hour, Samples: []crises.Sample{{100, 100, 0}, {100, 90, 0}, {100, 90, 95}}}
+	s := replay(t, r, onchain, fault{})
+	if s.lost != 1 || s.thin != 2 || s.lostThin != 1 || s.gap != 2*time.Hour || s.liquidGap != time.Hour {
+		t.Errorf("got %+v, want one of two thin rounds lost, and only half of the two-hour gap held against the preset", s)
+	}
+}
+
 // The primary source stays at 100 while the others fall, so the defaults sign only the first and the last hour.
 func TestReplayMeasuresAnOutage(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	r := crises.Recording{Step: time.Hour, Samples: []crises.Sample{{100, 100, 100}, {100, 92, 95}, {100, 70, 80}, {75, 75, 75}}}
-	if got, want := replay(t, r, defaults, fault{}), (score{rounds: 4, lost: 2, gap: 3 * time.Hour, off: 0.25}); got != want {
+	want := score{rounds: 4, lost: 2, gap: 3 * time.Hour, off: 0.25, liquidGap: 3 * time.Hour}
+	if got := replay(t, r, defaults, fault{}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
@@ -45,7 +68,7 @@ func TestPresetUsesEverySourceForTwentyPairsWithinRateLimits(t *testing.T) { //n
 		requests := map[string]int{}
 		n.Exchanges = &crises.Exchanges{
 			Coins:   coins,
-			Latency: func(string) time.Duration { return usualLatency(n) },
+			Latency: func(string) time.Duration { return usualLatency(n.Links.Random()) },
 			Book: func(exchange string) crises.Book {
 				mu.Lock()
 				defer mu.Unlock()

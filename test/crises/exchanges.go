@@ -21,6 +21,7 @@ type Book struct {
 	Spread   float64 // as a fraction of the price
 	USDT     float64 // the price of USDT-USD, if not 1
 	Unlisted bool    // the exchange lists only USDT-USD
+	Status   int     // if not 0, the exchange responds with this HTTP error instead
 }
 
 // Exchanges is an http.RoundTripper that stands in for the built-in exchanges, without opening any connection.
@@ -43,6 +44,9 @@ func (x *Exchanges) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	body := x.respond(&e, r.URL.RequestURI(), book)
 	switch {
+	case book.Status != 0:
+		w.WriteHeader(book.Status)
+		body = nil
 	case book.Price == 0 && !book.Unlisted:
 		w.WriteHeader(http.StatusServiceUnavailable)
 		body = nil

@@ -2,6 +2,7 @@
 package crises
 
 import (
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -27,6 +28,16 @@ type Recording struct {
 
 // Sample has a price for each exchange, which is 0 if the exchange is down.
 type Sample []float64
+
+// Priced returns the number of exchanges that have a price.
+func (s Sample) Priced() (count int) {
+	for _, p := range s {
+		if p > 0 {
+			count++
+		}
+	}
+	return count
+}
 
 // Range returns the lowest, median and highest price, or zeros if there is none.
 func (s Sample) Range() (low, median, high float64) {
@@ -90,6 +101,23 @@ func (r Recording) Worst(length time.Duration) Recording {
 	count := min(len(r.Samples), int(length/r.Step))
 	first := min(max(0, worst-count/2), len(r.Samples)-count)
 	return Recording{r.Step, r.Samples[first : first+count]}
+}
+
+// Modelled returns seven exchanges that are evenly spaced between the recording's first and last exchange. In the order
+// of the preset's sources, Coinbase is at one end, and Binance and OKX are at the other.
+func (r Recording) Modelled() Recording {
+	positions := [MaxExchanges]float64{2, 1, 4, 3, 0, 6, 5}
+	modelled := Recording{Step: r.Step}
+	var first, last float64
+	for _, recorded := range r.Samples {
+		first, last = cmp.Or(recorded[0], first), cmp.Or(recorded[len(recorded)-1], last)
+		var sample Sample
+		for _, position := range positions {
+			sample = append(sample, first+(last-first)*position/(MaxExchanges-1))
+		}
+		modelled.Samples = append(modelled.Samples, sample)
+	}
+	return modelled
 }
 
 // Crash generates prices on seven exchanges that fall by 40% and recover. Each exchange lags by up to 10 seconds. At
