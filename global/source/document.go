@@ -184,11 +184,12 @@ func compare(value any, b string) (isEqual bool, _ error) {
 	flagB, errB := parseFlag(b)
 	areFlags := errA == nil && errB == nil
 	mayBeCodes := isText && len(a) == 1 && len(b) == 1 // such as N for normal and F for frozen
+	isYesOrNo := strings.EqualFold(a, "y") || strings.EqualFold(a, "n")
 	isWord := func(text string) bool { return !strings.EqualFold(text, "true") && !strings.EqualFold(text, "false") }
 	switch {
 	case x != nil && y != nil:
 		return x.Cmp(y) == 0, nil
-	case areFlags && !mayBeCodes:
+	case areFlags && (!mayBeCodes || isYesOrNo && y != nil):
 		return flagA == flagB, nil
 	case areFlags && flagA == flagB && (x != nil || y != nil): // such as "1" and Y, which releases have read both ways
 		return false, errAmbiguous

@@ -122,13 +122,15 @@ func TestHaltFlagsAndNumbersAreReadByValue(t *testing.T) {
 	add("$.h == Y", "7", `"N"`)
 	// As flags these are equal, and as codes they differ. Either guess could sign a halted market.
 	for condition, value := range map[string]string{
-		"$.h == Y": `"1"`, "$.h == t": `"1"`, "$.h == N": `"0"`, "$.h != F": `"0"`, "$.h != 0": `"F"`, "$.h == 1": `"Y"`,
+		"$.h == Y": `"1"`, "$.h == t": `"1"`, "$.h == N": `"0"`, "$.h != F": `"0"`, "$.h != 0": `"F"`, "$.h != 1": `"T"`,
 	} {
 		add(condition, "$.h…ambiguous…halt_if…true or false", value)
 	}
 	readings = append(readings, reading{"price: $.nav, halt_if: $.h == Y", `{"h": "1"}`, "ambiguous"})
 	add("$.h == Y", "7", `"0"`) // they differ under either reading
 	add("$.h != Y", "halted", `"0"`)
+	add("$.h != 0", "7", `"N"`)
+	add("$.h == 1", "halted", `"Y"`)
 	add("$.h == true", "halted", `"1"`, `"Y"`)
 	add("$.h == closed", "$.h can't be compared", "true", "1")
 	add("$.h != null", "halted", `"news"`, "3")
