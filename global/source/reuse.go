@@ -70,9 +70,7 @@ func (f *fetch) keep(s *feeds.Source, t *try) {
 
 // dropOutdated discards each reused price, unless most live prices agree with it or there are none. The
 // market may have moved since, so a reused price may confirm the live sources, but never decide among them.
-//
-// The exception is a cross-check under the first rule with only one live source. Nothing else would stop a wrong
-// price, so it counts as it did when it was fresh. With min_sources, discarding it already stops the price.
+// The exception is the last check on a lone live source.
 func (fd *feed) dropOutdated(results []price.SourcePrice, ppm uint64) {
 	for i, s := range results {
 		if !s.Reused || !hasBook(s) {
@@ -89,11 +87,28 @@ func (fd *feed) dropOutdated(results []price.SourcePrice, ppm uint64) {
 				agreeing++
 			}
 		}
-		isLastCheck := Rule(fd.Rule) != Median && i > 0 && agreeing+opposed == 1 && fd.Minimum <= 1
+		isLastCheck := i > 0 && agreeing+opposed == 1 && fd.checksLoneSource(s, results, ppm)
 		if opposed >= max(agreeing, 1) && !isLastCheck {
 			results[i].Price, results[i].Err = price.Price{}, errOutdated
 		}
 	}
+}
+
+// checksLoneSource reports whether a reused cross-check counts as it did when it was fresh, given that only one live
+// source has a price. Under the first rule, nothing else would stop a wrong one.
+func (fd *feed) checksLoneSource(reused price.SourcePrice, results []price.SourcePrice, ppm uint64) bool {
+	if Rule(fd.Rule) == Median || fd.Minimum > 1 { // these already distrust a lone source
+		return false
+	}
+	live := 0
+	for i, r := range fd.routes {
+		if !r.source.isMetered() && !isUnlisted(results[i]) {
+			live++
+		}
+	}
+	// If the other live sources are just down, an ordinary move must not stop the price until they return.
+	primary := results[0].Price
+	return live == 1 || isGross(primary, nearestTo(primary, reused), ppm)
 }
 
 // readSecrets updates a custom source's request. A new secret may be the fix for a failure, so it ends the backoff.
