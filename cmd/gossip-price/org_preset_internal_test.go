@@ -52,9 +52,13 @@ func TestJoinStatesTheCostOfAQuorumTolerance(t *testing.T) { //nolint:parallelte
 	c := newConsortium(t)
 	c.run(0, "Created", "org new lend --members members.txt")
 	c.enter("alpha")
-	if out := c.run(0, "Fingerprint", "org join ../lend"); strings.Contains(out, "GP_QUORUMTOLERANCE") {
-		t.Errorf("want no quorum tolerance by default, got:\n%s", out)
+	if out := c.run(0, "Fingerprint", "org join ../lend"); strings.Contains(out, "colluding") {
+		t.Errorf("want no risk line by default, got:\n%s", out)
 	}
 	c.write("../lend/network.env", c.read("../lend/network.env")+"GP_QUORUMTOLERANCE=12%\n")
 	c.run(1, "+ risk…2 colluding members of 3…12%", "org join ../lend")
+
+	const found = "org new wide --members ../members.txt --set GP_MAXDEVIATION=20% "
+	c.run(0, "risk…20% (GP_MAXDEVIATION)", found+"--dir unset")
+	c.run(0, "risk…20% (GP_QUORUMTOLERANCE)", found+"--dir equal --preset onchain")
 }

@@ -61,18 +61,35 @@ func (n *Network) describe(now time.Time) (lines []string) {
 	for _, host := range slices.Sorted(maps.Keys(n.hosts)) {
 		add("host", host+" receives "+cmp.Or(strings.Join(n.hosts[host], ", "), "no secret"))
 	}
-	if tolerance := n.config.QuorumTolerance; tolerance > n.config.MaxDeviation {
-		for _, period := range n.Roster.PeriodsFrom(now) {
-			// They can report just a quorum of observations, and half of those decide the lower median.
-			colluding := (period.Quorum + 1) / 2
-			if colluding == period.Quorum { // a single member can sign anything
-				continue
-			}
-			add("risk", fmt.Sprintf("%s of %d can move a price by up to %s (GP_QUORUMTOLERANCE)",
-				global.Plural(colluding, "colluding member"), len(period.Members), global.Percent(tolerance, -1)))
-		}
+	for _, risk := range n.describeCollusion(now) {
+		add("risk", risk)
 	}
 	return slices.Compact(lines)
+}
+
+// usualLimit is how far apart, in ppm, observations may be before a review points out the cost.
+const usualLimit = 10_000
+
+// describeCollusion says how far less than a quorum can move a price, under the current roster and each coming one.
+func (n *Network) describeCollusion(now time.Time) (risks []string) {
+	limit, setting := n.config.QuorumTolerance, "GP_QUORUMTOLERANCE"
+	if limit == 0 {
+		limit, setting = n.config.MaxDeviation, "GP_MAXDEVIATION"
+	}
+	if limit <= usualLimit {
+		return nil
+	}
+	for _, period := range n.Roster.PeriodsFrom(now) {
+		// They can report just a quorum of observations, and half of those decide the lower median.
+		colluding := (period.Quorum + 1) / 2
+		if colluding == period.Quorum { // a single member can sign anything
+			continue
+		}
+		risks = append(risks, fmt.Sprintf("%s of %d can move a price by up to %s (%s)%s",
+			global.Plural(colluding, "colluding member"), len(period.Members), global.Percent(limit, -1), setting,
+			dated("from", period.From)))
+	}
+	return risks
 }
 
 func dated(word string, date time.Time) string {
