@@ -62,17 +62,19 @@ func (p *parser) warnOfUnusedEntries(name string, file *feeds.File, c *Config) {
 // warnOfIdleTolerance catches a tolerance that has no effect, which would otherwise show only in a crash. file may be nil.
 func (p *parser) warnOfIdleTolerance(file *feeds.File, c *Config) {
 	defaults := c.feedSettings(false).Defaults // these have no tolerance, so a feed's is its own
+	fits := func(f feeds.Feed) bool {
+		return source.Rule(f.Rule) == source.Median && len(f.Sources) >= feeds.MinTolerant
+	}
 	var isInherited, isUsed bool
 	for _, pair := range c.Pairs {
 		feed := file.Feed(pair, defaults)
-		applies := source.Rule(feed.Rule) == source.Median && len(feed.Sources) >= feeds.MinTolerant
 		if feed.Tolerance == 0 {
-			isInherited, isUsed = true, isUsed || applies
-		} else if !applies {
+			isInherited, isUsed = true, isUsed || fits(feed)
+		} else if !fits(feed) {
 			p.warnf("GP_SOURCES: the tolerance of %s needs at least three sources. Add more, or list them in its entry", pair)
 		}
 	}
-	if c.MedianTolerance > 0 && isInherited && !isUsed {
+	if c.MedianTolerance > 0 && isInherited && !isUsed && !fits(defaults) { // an entry that opts out does so on purpose
 		p.warnf("GP_MEDIANTOLERANCE applies to none of GP_PAIRS. It needs GP_PRICERULE=median and at least three sources " +
 			"in GP_SOURCES, or the same in a pair's entry in the feeds file")
 	}

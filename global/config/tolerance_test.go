@@ -18,7 +18,7 @@ func TestToleranceThatNoPairUsesWarns(t *testing.T) { //nolint:paralleltest // a
 		"in use with a file":      {"median", three, "ETH-USD: {min: 100}", ""},
 		"first rule with a file":  {"first", three, "ETH-USD: {min: 100}", idle},
 		"one entry uses it":       {"first", two, "ETH-USD: {rule: median, sources: [" + three + "]}", ""},
-		"every entry opts out":    {"median", three, "ETH-USD: {rule: first}, BTC-USD: {sources: [kraken]}", idle},
+		"every entry opts out":    {"median", three, "ETH-USD: {rule: first}, BTC-USD: {sources: [kraken]}", ""},
 		"one entry has its own":   {"first", three, "ETH-USD: {tolerance: 5%}", idle},
 		"every entry has its own": {"first", three, "ETH-USD: {tolerance: 5%}, BTC-USD: {tolerance: 5%}", ""},
 		"an entry's own is idle":  {"median", two, "ETH-USD: {tolerance: 5%}, BTC-USD: {sources: [" + three + "]}", "ETH-USD…three"},

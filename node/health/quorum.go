@@ -219,7 +219,8 @@ func checkOwnPrices(s *Snapshot) result {
 		return warning("this node's prices are outliers: repeatedly more than %s from the median for %s",
 			global.Percent(s.Policy.MaxDeviation, -1), Named(own.Far, ", ")).withAdvice(
 			"This node disagrees with the network, so it may skew these pairs or fail to help them reach a quorum.",
-			"Compare GP_SOURCES and GP_FEEDS with the other nodes. 'gossip-price why latest' shows each source's price.")
+			"Compare GP_SOURCES and GP_FEEDS with the other nodes. 'gossip-price why latest' shows each source's price. "+
+				"If half of the members are outliers, the other half may be the one that is wrong.")
 	case own.Rounds < minCompared:
 		return ok("too early to compare: %s so far", global.Plural(own.Rounds, "round"))
 	case 2*own.Missing > own.Rounds:
@@ -329,9 +330,8 @@ func checkSources(s *Snapshot) result {
 				source.Source, global.Plural(source.NotAsked, "pair"))
 		}
 	}
-	heading := "" // built here, so that it doesn't blame a pair's last working source
-	if len(names) > 1 {
-		heading = fmt.Sprintf("%d sources have problems (%s): ", len(names), Named(names, ", "))
+	if len(names) > 1 { // counted here, so that a pair's last working source isn't blamed
+		details[0] = fmt.Sprintf("%d sources have problems (%s): %s", len(names), Named(names, ", "), details[0])
 	}
 	var remedies []string
 	if len(names) > 0 {
@@ -346,16 +346,16 @@ func checkSources(s *Snapshot) result {
 				"Give the pair a second working source. To accept a single one, list only that in the pair's GP_FEEDS entry.")
 		}
 	}
-	if len(s.Thin) > 0 {
-		details = append(details, describeThin(s.Thin))
-		meanings = append(meanings, "A pair with so few sources may get no price in a crash.")
-		remedies = append(remedies, "Add sources that list the pair to GP_SOURCES or its GP_FEEDS entry. "+
-			"To accept the few that it has, list only those in that entry.")
+	if len(s.Thin) > 0 { // first, because a list of failing sources would bury it
+		details = slices.Insert(details, 0, describeThin(s.Thin))
+		meanings = slices.Insert(meanings, 0, "A pair with so few sources may get no price in a crash.")
+		remedies = slices.Insert(remedies, 0, "Restore the pair's failing sources, or add others to GP_SOURCES or its "+
+			"GP_FEEDS entry. To accept the few that it has, list only those in that entry.")
 	}
 	if len(details) == 0 {
 		return ok("%s, no persistent problems%s", global.Plural(len(s.Sources), "source"), limited)
 	}
-	return warning("%s%s", heading, strings.Join(details, "; ")).
+	return warning("%s", strings.Join(details, "; ")).
 		withAdvice(strings.Join(meanings, " "), strings.Join(slices.Compact(remedies), " "))
 }
 
@@ -371,7 +371,7 @@ func describeThin(quotes []price.Quote) string {
 			priced = append(priced, answer.Label())
 		}
 	}
-	return fmt.Sprintf("too few sources for the tolerance of %s: only %d of %d price %s (%s)",
+	return fmt.Sprintf("too few sources to keep pricing %s through a crash: only %d of %d have a price for %s (%s)",
 		Named(pairs, ", "), len(priced), len(quotes[0].Sources), pairs[0], cmp.Or(strings.Join(priced, ", "), "none"))
 }
 
