@@ -58,11 +58,15 @@ func (n *network) runRound() {
 	}
 	n.run(n.now.Add(n.policy.Interval))
 	// With a tolerance, Byzantine members that control the median can put it within reach of only some honest nodes.
-	agree := n.spread < 1000 || n.policy.QuorumTolerance > 0 && n.policy.DeviationThreshold == 0 && n.policy.Quorum >= 2*(len(n.byzantine)-1)+1
+	isTolerated := n.policy.QuorumTolerance > 0 && n.policy.DeviationThreshold == 0 && n.hasBoundedMedian()
+	agree := n.spread < 1000 || isTolerated
 	if !n.lossy && n.slow < time.Second && agree && len(n.honest) >= n.policy.Quorum {
 		n.checkLiveness(last)
 	}
 }
+
+// hasBoundedMedian reports whether quorum >= 2f + 1. One of the Byzantine keys is not a member.
+func (n *network) hasBoundedMedian() bool { return n.policy.Quorum >= 2*(len(n.byzantine)-1)+1 }
 
 // lastPrices returns each honest node's latest certified price for each pair.
 func (n *network) lastPrices() map[price.Pair][]consensus.LastPrice {
@@ -150,7 +154,7 @@ func (n *network) checkSafety(r *consensus.Report) {
 			n.t.Errorf("certified %s %s, want a price within the quorum tolerance of an honest observation",
 				a.Pair, a.Price)
 		}
-		if n.policy.Quorum >= 2*(len(n.byzantine)-1)+1 && (!below || !above) {
+		if n.hasBoundedMedian() && (!below || !above) {
 			n.t.Errorf("%s %s is not between two honest observations", a.Pair, a.Price)
 		}
 	}

@@ -387,6 +387,15 @@ func TestInjectedFaultIsNamedAndNeverSigned(t *testing.T) {
 	}
 }
 
+func TestLineShowsThatNodesAgreeOnlyWithinTheTolerance(t *testing.T) {
+	t.Parallel()
+	o, out := options(t)
+	o.Nodes, o.Scenario.Faults = 4, faults{"node3": {Lie: 50_000}, "node4": {Lie: 50_000}}
+	o.Scenario.Settings = map[string]string{"GP_QUORUMTOLERANCE": "20%"}
+	start(t, o)
+	out.wait(t, "4 of 4 nodes agree within 20%, safety margin 1  no majority is close to the median, node3 is 5.00% too high")
+}
+
 func TestSettingsApplyOrAreReportedAsIgnored(t *testing.T) {
 	t.Parallel()
 	o, out := options(t)

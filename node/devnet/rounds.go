@@ -114,6 +114,9 @@ func (o *outcome) line(recorded, isStarting bool) string {
 	if slices.ContainsFunc(o.verdicts, func(other *agreement.Verdict) bool { return other.Agreeing != v.Agreeing && !other.Halted }) {
 		text += " on " + string(weakest.Pair)
 	}
+	if slices.ContainsFunc(v.Votes(), func(vote agreement.Vote) bool { return vote.Stance == agreement.Tolerated }) {
+		text += " within " + global.Percent(v.Limit, -1)
+	}
 	if weakest.Failures < 0 {
 		text += fmt.Sprintf(", %d required", o.Roster.Quorum)
 	} else {
@@ -131,6 +134,9 @@ func (o *outcome) faultyNodes(v *agreement.Verdict) (faults []string) {
 		} else if vote.IsOutlier() {
 			faults = append(faults, name+" is "+describeSkew(*v.Deviation(vote)))
 		}
+	}
+	if v.IsContested() {
+		faults = append(faults, "no majority is close to the median")
 	}
 	if v.IsTie() {
 		faults = append(faults, v.DescribeTie(o.Names))

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -81,6 +82,8 @@ type Member struct {
 	// Differs describes each setting that differs from this node's, for example "GP_FLUSHINTERVAL is 1m0s (30s
 	// on this node)".
 	Differs []string `json:"settings_differ,omitempty"`
+	// OtherTolerance is set if GP_QUORUMTOLERANCE is among those settings.
+	OtherTolerance bool `json:"-"`
 
 	Store       string         `json:"store,omitempty"`       // the database's ID
 	StoredUntil consensus.Time `json:"stored_until,omitzero"` // all its prices are stored up to this round
@@ -181,6 +184,8 @@ func (m *Members) describeMember(now time.Time, rosters *vote, a signing.Address
 		ConnectedTo: connectedTo,
 		Rounds:      int(status.GetRounds()),
 		Received:    received,
+
+		OtherTolerance: m.own != nil && toleranceOf(m.own) != toleranceOf(h),
 	}
 }
 
@@ -250,9 +255,16 @@ func (m *Members) differences(h *heartbeat) (texts []string) {
 	return texts
 }
 
-// settingsOf returns the settings in a heartbeat. A node omits GP_QUORUMTOLERANCE if it has none, or doesn't know it.
+const toleranceSetting = "GP_QUORUMTOLERANCE"
+
+// toleranceOf returns a heartbeat's GP_QUORUMTOLERANCE. A node omits it if it has none, or doesn't know the setting.
+func toleranceOf(h *heartbeat) string {
+	return cmp.Or(h.Status.GetSettings()[toleranceSetting], "unset")
+}
+
+// settingsOf returns the settings in a heartbeat, including an omitted tolerance.
 func settingsOf(h *heartbeat) map[string]string {
-	settings := map[string]string{"GP_QUORUMTOLERANCE": "unset"}
+	settings := map[string]string{toleranceSetting: toleranceOf(h)}
 	maps.Copy(settings, h.Status.GetSettings())
 	return settings
 }

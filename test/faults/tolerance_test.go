@@ -29,6 +29,10 @@ func TestToleratedOutlierIsNamedButCountsTowardTheMargin(t *testing.T) { //nolin
 			}
 		}
 
+		q[2][1].Store(2880) // the lower half sets the median
+		simulation.Pass(time.Minute)
+		wantCheck(n, self, "safety_margin", health.Warning, "4.17% above", "no majority")
+
 		n.Nodes[2].Stop()
 		simulation.Pass(time.Minute)
 		wantMargin(n, 0, "3 agree")
@@ -77,6 +81,32 @@ func TestRollingRestartAdoptsAQuorumTolerance(t *testing.T) { //nolint:parallelt
 			t.Errorf("got %d BTC-USD prices during the restarts, want %d", stored, want)
 		}
 	})
+}
+
+func TestMarginReliesOnAToleranceOnlyAmongMembersThatShareIt(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	for _, test := range []struct {
+		adopted int
+		prices  [4]int64
+		want    int
+	}{
+		{1, [4]int64{100, 100, 100, 100}, 1},
+		{1, [4]int64{100, 100, 100, 104}, 0},
+		{3, [4]int64{100, 103, 106, 109}, 0},
+	} {
+		simulation.Run(t, 4, func(n *simulation.Network) {
+			q := newQuotes(n)
+			n.Settings.QuorumTolerance = 200_000
+			for i, member := range n.Nodes {
+				if i == test.adopted {
+					n.Settings.QuorumTolerance = 0
+				}
+				q[i][1].Store(test.prices[i])
+				member.Start()
+			}
+			simulation.Pass(40 * time.Second)
+			wantMargin(n, test.want)
+		})
+	}
 }
 
 // The node never sees the other exchanges price the pair, as after a restart.

@@ -76,12 +76,13 @@ func (n *Network) missing() (list []roundPair) {
 	return list
 }
 
-// wasObserved reports whether an honest node observed a price within MaxDeviation of the row's, in that round.
+// wasObserved reports whether an honest node observed a price that supports the row's, in that round.
 func (n *Network) wasObserved(r *consensus.Row) bool {
+	policy := n.Policy()
 	for _, member := range n.Nodes {
 		for _, e := range member.Events(node.Observed) {
 			for _, q := range e.Quotes {
-				if e.Attempt.Round == r.Round() && q.Pair == r.Pair && r.Price.Within(q.Price, n.Settings.MaxDeviation) {
+				if e.Attempt.Round == r.Round() && q.Pair == r.Pair && r.Price.Within(q.Price, policy.AgreementLimit()) {
 					return true
 				}
 			}

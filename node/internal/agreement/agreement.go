@@ -51,16 +51,16 @@ type Verdict struct {
 
 	Pair price.Pair
 	// Median is the signed price, or else the median if a quorum or a majority agrees on it. Otherwise it is zero.
-	Median   price.Price
-	Agreeing int                // prices that agree with Median, or else the size of the largest group
-	Priced   int                // votes that have a price
-	Signers  []consensus.Signed // of the pair's best supported report, unless Signed
-	Quiet    *consensus.Quiet   // set if the price was not due (GP_DEVIATIONTHRESHOLD)
-	Signed   bool               // the attempt has a certificate for the pair
-	Halted   bool               // this node's sources report a halt, and no quorum has settled the pair
-	Final    bool               // no further message can change the verdict
-	isSplit  bool               // there is no median, and the prices form several groups
-	isLoose  bool               // some of the agreeing votes are Tolerated
+	Median    price.Price
+	Agreeing  int                // prices that agree with Median, or else the size of the largest group
+	Priced    int                // votes that have a price
+	Signers   []consensus.Signed // of the pair's best supported report, unless Signed
+	Quiet     *consensus.Quiet   // set if the price was not due (GP_DEVIATIONTHRESHOLD)
+	Signed    bool               // the attempt has a certificate for the pair
+	Halted    bool               // this node's sources report a halt, and no quorum has settled the pair
+	Final     bool               // no further message can change the verdict
+	isSplit   bool               // there is no median, and the prices form several groups
+	tolerated uint8              // how many of the agreeing votes are Tolerated
 }
 
 // poll holds an attempt's votes on a list of pairs.
@@ -263,15 +263,16 @@ func (v *Verdict) decide(mayChange bool) {
 	}
 }
 
-// markTolerated finds the outliers among the agreeing votes. It needs a quorum, because the median of fewer prices
-// may be that of a faulty member.
+// markTolerated finds the outliers among the agreeing votes. It needs a quorum, because with fewer prices a single
+// faulty member could be the median.
 func (v *Verdict) markTolerated(maxDeviation uint64) {
 	if v.Agreeing < v.Quorum {
 		return
 	}
 	for _, of := range v.voters {
 		if of.stances[v.index] == Agrees && !v.Median.Within(of.prices[v.index], maxDeviation) {
-			of.stances[v.index], v.isLoose = Tolerated, true
+			of.stances[v.index] = Tolerated
+			v.tolerated++
 		}
 	}
 }
@@ -349,7 +350,12 @@ func (v *Verdict) Settled() bool {
 }
 
 // IsUnanimous reports whether every member has a price, and none is an outlier.
-func (v *Verdict) IsUnanimous() bool { return v.Agreeing == v.Voters() && !v.isLoose }
+func (v *Verdict) IsUnanimous() bool { return v.Agreeing == v.Voters() && v.tolerated == 0 }
+
+// IsContested reports whether the median owes its majority to GP_QUORUMTOLERANCE, so that the outliers may be right.
+func (v *Verdict) IsContested() bool {
+	return v.tolerated > 0 && 2*(v.Agreeing-int(v.tolerated)) <= v.Priced
+}
 
 // Voters returns the number of votes.
 func (v *Verdict) Voters() int { return len(v.voters) }

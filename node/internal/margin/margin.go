@@ -112,6 +112,7 @@ func isAlike(a, b *agreement.Verdict) bool {
 // online and v has nothing against it. exclude is called for each of the others.
 func countMembers(n *members.Network, v *agreement.Verdict, exclude func(*members.Member, string)) (count, total int) {
 	mayBeUnasked := (v.Open || len(n.Members) > consensus.MaxSigners) && IsConclusive(n, v) && !v.Halted
+	isStrict := isBetterWithoutTolerance(n, v)
 	for i := range n.Members {
 		m := &n.Members[i]
 		vote := v.Of(m.Address)
@@ -125,6 +126,10 @@ func countMembers(n *members.Network, v *agreement.Verdict, exclude func(*member
 		switch {
 		case !m.Online():
 			fault = "is offline"
+		case isStrict && vote.Stance == agreement.Tolerated:
+			fault = v.DescribeDeviation(vote) + " while GP_QUORUMTOLERANCE differs between members"
+		case !isStrict && fault == "" && m.OtherTolerance:
+			fault = "has a different GP_QUORUMTOLERANCE"
 		case fault == "" && missesSignatures(v) && !slices.ContainsFunc(v.Signers, hasSigned):
 			fault = "sent no signature"
 		}
@@ -138,6 +143,26 @@ func countMembers(n *members.Network, v *agreement.Verdict, exclude func(*member
 		count = min(count, v.Agreeing)
 	}
 	return min(count, consensus.MaxSigners), min(total, consensus.MaxSigners)
+}
+
+// isBetterWithoutTolerance chooses between two ways to a quorum. A member with another GP_QUORUMTOLERANCE may ignore a
+// report that relies on a tolerated outlier, so the margin can count such members or such outliers, but not both.
+func isBetterWithoutTolerance(n *members.Network, v *agreement.Verdict) bool {
+	var tolerated, differing int
+	for i := range n.Members {
+		m := &n.Members[i]
+		vote := v.Of(m.Address)
+		if !m.Online() || vote.IsMissing() || vote.Stance == agreement.Outlier {
+			continue
+		}
+		if vote.Stance == agreement.Tolerated {
+			tolerated++
+		}
+		if m.OtherTolerance {
+			differing++
+		}
+	}
+	return tolerated <= differing
 }
 
 // missesSignatures reports whether a quorum agreed on the price, but too few members signed it.

@@ -166,6 +166,9 @@ func newProblem(n *members.Network, member signing.Address, kind members.Kind, f
 	if len(faults) > 1 {
 		text += ", and likewise for " + global.Plural(len(faults)-1, "other pair")
 	}
+	if kind == members.Outlier && f.last.IsContested() {
+		text += ", but no majority is close to that median, so the median itself may be wrong"
+	}
 	since := consensus.Time{Time: f.first.Round.Start()}
 	return members.Problem{Kind: kind, Members: []signing.Address{member}, Text: text, Since: since}
 }
