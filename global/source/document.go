@@ -183,13 +183,15 @@ func compare(value any, b string) (isEqual bool, _ error) {
 	flagA, errA := parseFlag(a)
 	flagB, errB := parseFlag(b)
 	areFlags := errA == nil && errB == nil
-	mayBeCodes := isText && len(a) == 1 && len(b) == 1 // such as N for normal and F for frozen
-	isYesOrNo := strings.EqualFold(a, "y") || strings.EqualFold(a, "n")
+	// One character may be a status code, such as N for normal or F for frozen. Only a response of Y or N that is
+	// compared with a digit is surely a flag.
+	isYesOrNo := y != nil && (strings.EqualFold(a, "Y") || strings.EqualFold(a, "N"))
+	mayBeCodes := isText && len(a) == 1 && len(b) == 1 && !isYesOrNo
 	isWord := func(text string) bool { return !strings.EqualFold(text, "true") && !strings.EqualFold(text, "false") }
 	switch {
 	case x != nil && y != nil:
 		return x.Cmp(y) == 0, nil
-	case areFlags && (!mayBeCodes || isYesOrNo && y != nil):
+	case areFlags && !mayBeCodes:
 		return flagA == flagB, nil
 	case areFlags && flagA == flagB && (x != nil || y != nil): // such as "1" and Y, which releases have read both ways
 		return false, errAmbiguous

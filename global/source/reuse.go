@@ -100,15 +100,15 @@ func (fd *feed) checksLoneSource(reused price.SourcePrice, results []price.Sourc
 	if Rule(fd.Rule) == Median || fd.Minimum > 1 { // these already distrust a lone source
 		return false
 	}
-	live := 0
+	unmetered := 0
 	for i, r := range fd.routes {
 		if !r.source.isMetered() && !isUnlisted(results[i]) {
-			live++
+			unmetered++
 		}
 	}
 	// If the other live sources are just down, an ordinary move must not stop the price until they return.
 	primary := results[0].Price
-	return live == 1 || isGross(primary, nearestTo(primary, reused), ppm)
+	return unmetered == 1 || isGross(primary, nearestTo(primary, reused), ppm)
 }
 
 // readSecrets updates a custom source's request. A new secret may be the fix for a failure, so it ends the backoff.

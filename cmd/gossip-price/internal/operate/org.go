@@ -50,7 +50,7 @@ a Docker Compose file. See its README.txt for the next steps.
 
 If contracts will depend on the prices, add --preset onchain. The network then
 signs the median of seven exchanges every 15 seconds, and keeps doing so in a
-crash. The cost is that two colluding members of four can move a price by 20%.
+crash. In return, two colluding members of four can move a price by up to 20%.
 The preset only writes settings to network.env, where you can edit them.`,
 		Example: `  # Independent operators
   gossip-price org new acme --members members.txt --preset onchain
