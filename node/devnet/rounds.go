@@ -114,7 +114,7 @@ func (o *outcome) line(recorded, isStarting bool) string {
 	if slices.ContainsFunc(o.verdicts, func(other *agreement.Verdict) bool { return other.Agreeing != v.Agreeing && !other.Halted }) {
 		text += " on " + string(weakest.Pair)
 	}
-	if slices.ContainsFunc(v.Votes(), func(vote agreement.Vote) bool { return vote.Stance == agreement.Tolerated }) {
+	if v.IsLoose() {
 		text += " within " + global.Percent(v.Limit, -1)
 	}
 	if weakest.Failures < 0 {
@@ -124,6 +124,9 @@ func (o *outcome) line(recorded, isStarting bool) string {
 	}
 	culprits := slices.Concat(o.faultyNodes(v), o.faultySources())
 	slices.Sort(culprits)
+	if v.IsContested() {
+		culprits = slices.Insert(culprits, 0, "no majority is close to the median")
+	}
 	return strings.TrimSpace(text + "  " + joinFirst(culprits, ", "))
 }
 
@@ -134,9 +137,6 @@ func (o *outcome) faultyNodes(v *agreement.Verdict) (faults []string) {
 		} else if vote.IsOutlier() {
 			faults = append(faults, name+" is "+describeSkew(*v.Deviation(vote)))
 		}
-	}
-	if v.IsContested() {
-		faults = append(faults, "no majority is close to the median")
 	}
 	if v.IsTie() {
 		faults = append(faults, v.DescribeTie(o.Names))

@@ -1,10 +1,10 @@
 package members
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -82,8 +82,8 @@ type Member struct {
 	// Differs describes each setting that differs from this node's, for example "GP_FLUSHINTERVAL is 1m0s (30s
 	// on this node)".
 	Differs []string `json:"settings_differ,omitempty"`
-	// OtherTolerance is set if GP_QUORUMTOLERANCE is among those settings.
-	OtherTolerance bool `json:"-"`
+	// QuorumTolerance is its GP_QUORUMTOLERANCE in ppm, or 0 if it has none. Without a heartbeat, it is this node's.
+	QuorumTolerance uint64 `json:"-"`
 
 	Store       string         `json:"store,omitempty"`       // the database's ID
 	StoredUntil consensus.Time `json:"stored_until,omitzero"` // all its prices are stored up to this round
@@ -155,6 +155,8 @@ func (m *Members) describeMember(now time.Time, rosters *vote, a signing.Address
 			Protocols:   m.protocols(a, nil),
 			ConnectedTo: []int{},
 			Received:    []int{},
+
+			QuorumTolerance: m.policy.QuorumTolerance,
 		}
 	}
 	status := h.Status
@@ -185,7 +187,7 @@ func (m *Members) describeMember(now time.Time, rosters *vote, a signing.Address
 		Rounds:      int(status.GetRounds()),
 		Received:    received,
 
-		OtherTolerance: m.own != nil && toleranceOf(m.own) != toleranceOf(h),
+		QuorumTolerance: toleranceOf(h),
 	}
 }
 
@@ -257,14 +259,18 @@ func (m *Members) differences(h *heartbeat) (texts []string) {
 
 const toleranceSetting = "GP_QUORUMTOLERANCE"
 
-// toleranceOf returns a heartbeat's GP_QUORUMTOLERANCE. A node omits it if it has none, or doesn't know the setting.
-func toleranceOf(h *heartbeat) string {
-	return cmp.Or(h.Status.GetSettings()[toleranceSetting], "unset")
+// toleranceOf returns a heartbeat's GP_QUORUMTOLERANCE in ppm, or 0.
+func toleranceOf(h *heartbeat) uint64 {
+	ppm, err := strconv.ParseUint(strings.TrimSuffix(h.Status.GetSettings()[toleranceSetting], " ppm"), 10, 32)
+	if err != nil {
+		return 0
+	}
+	return ppm
 }
 
-// settingsOf returns the settings in a heartbeat, including an omitted tolerance.
+// settingsOf returns the settings in a heartbeat. A node omits GP_QUORUMTOLERANCE if it has none, or doesn't know it.
 func settingsOf(h *heartbeat) map[string]string {
-	settings := map[string]string{toleranceSetting: toleranceOf(h)}
+	settings := map[string]string{toleranceSetting: "unset"}
 	maps.Copy(settings, h.Status.GetSettings())
 	return settings
 }

@@ -85,21 +85,21 @@ func TestRollingRestartAdoptsAQuorumTolerance(t *testing.T) { //nolint:parallelt
 
 func TestMarginReliesOnAToleranceOnlyAmongMembersThatShareIt(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	for _, test := range []struct {
-		adopted int
-		prices  [4]int64
-		want    int
+		percents [4]uint64 // each member's tolerance
+		prices   [4]int64
+		want     int
 	}{
-		{1, [4]int64{100, 100, 100, 100}, 1},
-		{1, [4]int64{100, 100, 100, 104}, 0},
-		{3, [4]int64{100, 103, 106, 109}, 0},
+		{[4]uint64{20, 0, 0, 0}, [4]int64{100, 100, 100, 100}, 1},
+		{[4]uint64{20, 0, 0, 0}, [4]int64{100, 100, 100, 104}, 0},
+		{[4]uint64{20, 20, 20, 0}, [4]int64{100, 103, 106, 109}, 0},
+		{[4]uint64{20, 30, 30, 30}, [4]int64{100, 103, 106, 109}, 1},
+		{[4]uint64{30, 30, 20, 20}, [4]int64{100, 103, 106, 109}, 1},
+		{[4]uint64{30, 30, 10, 10}, [4]int64{100, 103, 106, 125}, 0},
 	} {
 		simulation.Run(t, 4, func(n *simulation.Network) {
 			q := newQuotes(n)
-			n.Settings.QuorumTolerance = 200_000
 			for i, member := range n.Nodes {
-				if i == test.adopted {
-					n.Settings.QuorumTolerance = 0
-				}
+				n.Settings.QuorumTolerance = test.percents[i] * 10_000
 				q[i][1].Store(test.prices[i])
 				member.Start()
 			}

@@ -350,11 +350,14 @@ func (v *Verdict) Settled() bool {
 }
 
 // IsUnanimous reports whether every member has a price, and none is an outlier.
-func (v *Verdict) IsUnanimous() bool { return v.Agreeing == v.Voters() && v.tolerated == 0 }
+func (v *Verdict) IsUnanimous() bool { return v.Agreeing == v.Voters() && !v.IsLoose() }
+
+// IsLoose reports whether some of the agreeing votes are Tolerated.
+func (v *Verdict) IsLoose() bool { return v.tolerated > 0 }
 
 // IsContested reports whether the median owes its majority to GP_QUORUMTOLERANCE, so that the outliers may be right.
 func (v *Verdict) IsContested() bool {
-	return v.tolerated > 0 && 2*(v.Agreeing-int(v.tolerated)) <= v.Priced
+	return v.IsLoose() && 2*(v.Agreeing-int(v.tolerated)) <= v.Priced
 }
 
 // Voters returns the number of votes.

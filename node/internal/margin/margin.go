@@ -87,7 +87,7 @@ func Weakest(n *members.Network, verdicts []*agreement.Verdict) (weakest *member
 	others := 0 // further pairs with the same margin
 	for i, v := range verdicts {
 		if i == 0 || !isAlike(v, verdicts[i-1]) {
-			count, _ = countMembers(n, v, func(*members.Member, string) {})
+			count, _ = countMembers(n, v, ignore)
 		}
 		if i == 0 || count < lowest {
 			worst, lowest, others = v, count, 0
@@ -105,14 +105,38 @@ func Weakest(n *members.Network, verdicts []*agreement.Verdict) (weakest *member
 // isAlike reports whether two pairs fared the same. Most do, so skipping them saves most of the work.
 func isAlike(a, b *agreement.Verdict) bool {
 	isUnanimous := a.IsUnanimous() && b.IsUnanimous()
-	return a.Attempt == b.Attempt && a.Settled() && b.Settled() && (isUnanimous || a.HasSameStances(b))
+	return a.Attempt == b.Attempt && a.Settled() && b.Settled() && (isUnanimous || !a.IsLoose() && a.HasSameStances(b))
 }
 
-// countMembers returns how many members count toward a pair's quorum, and out of how many. A member counts if it is
-// online and v has nothing against it. exclude is called for each of the others.
-func countMembers(n *members.Network, v *agreement.Verdict, exclude func(*members.Member, string)) (count, total int) {
+// excluder is told about a member that doesn't count toward a quorum.
+type excluder func(m *members.Member, fault string)
+
+func ignore(*members.Member, string) {}
+
+// countMembers returns how many members count toward a pair's quorum, and out of how many. While the members differ in
+// GP_QUORUMTOLERANCE, a quorum can form at any of their values, so the best one decides.
+func countMembers(n *members.Network, v *agreement.Verdict, exclude excluder) (count, total int) {
+	if !v.IsLoose() {
+		return countWithin(n, v, 0, exclude)
+	}
+	var tolerances []uint64
+	for i := range n.Members {
+		tolerances = append(tolerances, n.Members[i].QuorumTolerance)
+	}
+	slices.Sort(tolerances)
+	best, most := uint64(0), 0
+	for _, tolerance := range slices.Compact(tolerances) {
+		if within, _ := countWithin(n, v, tolerance, ignore); within > most {
+			best, most = tolerance, within
+		}
+	}
+	return countWithin(n, v, best, exclude)
+}
+
+// countWithin counts the members that are online, that v has nothing against, and that both allow a quorum tolerance
+// and need no wider one. exclude is called for each of the others.
+func countWithin(n *members.Network, v *agreement.Verdict, tolerance uint64, exclude excluder) (count, total int) {
 	mayBeUnasked := (v.Open || len(n.Members) > consensus.MaxSigners) && IsConclusive(n, v) && !v.Halted
-	isStrict := isBetterWithoutTolerance(n, v)
 	for i := range n.Members {
 		m := &n.Members[i]
 		vote := v.Of(m.Address)
@@ -126,10 +150,10 @@ func countMembers(n *members.Network, v *agreement.Verdict, exclude func(*member
 		switch {
 		case !m.Online():
 			fault = "is offline"
-		case isStrict && vote.Stance == agreement.Tolerated:
-			fault = v.DescribeDeviation(vote) + " while GP_QUORUMTOLERANCE differs between members"
-		case !isStrict && fault == "" && m.OtherTolerance:
-			fault = "has a different GP_QUORUMTOLERANCE"
+		case vote.Stance == agreement.Tolerated && !v.Median.Within(vote.Price, tolerance):
+			fault = v.DescribeDeviation(vote) + " (beyond some members' GP_QUORUMTOLERANCE)"
+		case fault == "" && m.QuorumTolerance < tolerance:
+			fault = "has a narrower GP_QUORUMTOLERANCE"
 		case fault == "" && missesSignatures(v) && !slices.ContainsFunc(v.Signers, hasSigned):
 			fault = "sent no signature"
 		}
@@ -143,26 +167,6 @@ func countMembers(n *members.Network, v *agreement.Verdict, exclude func(*member
 		count = min(count, v.Agreeing)
 	}
 	return min(count, consensus.MaxSigners), min(total, consensus.MaxSigners)
-}
-
-// isBetterWithoutTolerance chooses between two ways to a quorum. A member with another GP_QUORUMTOLERANCE may ignore a
-// report that relies on a tolerated outlier, so the margin can count such members or such outliers, but not both.
-func isBetterWithoutTolerance(n *members.Network, v *agreement.Verdict) bool {
-	var tolerated, differing int
-	for i := range n.Members {
-		m := &n.Members[i]
-		vote := v.Of(m.Address)
-		if !m.Online() || vote.IsMissing() || vote.Stance == agreement.Outlier {
-			continue
-		}
-		if vote.Stance == agreement.Tolerated {
-			tolerated++
-		}
-		if m.OtherTolerance {
-			differing++
-		}
-	}
-	return tolerated <= differing
 }
 
 // missesSignatures reports whether a quorum agreed on the price, but too few members signed it.
