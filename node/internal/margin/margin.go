@@ -114,7 +114,8 @@ type excluder func(m *members.Member, fault string)
 func ignore(*members.Member, string) {}
 
 // countMembers returns how many members count toward a pair's quorum, and out of how many. While the members differ in
-// GP_QUORUMTOLERANCE, a quorum can form at any of their values, so the best one decides.
+// GP_QUORUMTOLERANCE, a quorum can form at any of their values, so the best one decides. A node sees no agreement
+// beyond its own value, and may then count too few.
 func countMembers(n *members.Network, v *agreement.Verdict, exclude excluder) (count, total int) {
 	if !v.IsLoose() {
 		return countWithin(n, v, 0, exclude)
