@@ -29,7 +29,9 @@ type episode struct {
 }
 
 // This is the benchmark behind "scripts/bench.sh crises". Each subtest prints a table.
-func TestPresetKeepsPricingThroughRecordings(t *testing.T) { //nolint:paralleltest // see simulation.Run
+//
+//nolint:paralleltest // see simulation.Run
+func TestPresetKeepsPricingThroughRecordings(t *testing.T) {
 	dir := os.Getenv("TEST_CRISES")
 	if dir == "" {
 		t.Skip("run scripts/bench.sh crises DIR")
