@@ -28,7 +28,7 @@ func TestPresetSignsEveryRoundOfACrash(t *testing.T) { //nolint:paralleltest // 
 }
 
 func TestPresetKeepsPricingWhenNodesSeeDifferentExchanges(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	crash := crises.Crash(1, 10*time.Minute)
+	crash := crises.Crash(2, 10*time.Minute)
 	for _, f := range nodeFaults {
 		if s := replay(t, crash, onchain, f.fault); s.lostPercent() > f.maxLostPercent || s.gap > maxGap || s.outside > 0 {
 			t.Errorf("%s: got %+v, want at most %.0f%% lost, gaps up to %s and no price out of range", f.name, s, f.maxLostPercent, maxGap)

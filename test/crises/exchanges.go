@@ -83,18 +83,23 @@ func (x *Exchanges) respond(e *source.Exchange, uri string, book Book) (body any
 			"{BID}", fmt.Sprintf("%.12f", b.Price*(1-b.Spread/2)), "{ASK}", fmt.Sprintf("%.12f", b.Price*(1+b.Spread/2)),
 			"{INVERSE}", fmt.Sprintf("%.18f", 1/b.Price), "{TIME}", fmt.Sprint(time.Now().UnixMilli()),
 		).Replace
-		var pattern string
-		if selected, isBulk := strings.CutPrefix(uri, fill(e.All.Get)); uri == fill(e.One.Get) {
-			pattern = e.One.Answer
-		} else if isBulk && (selected == "" || strings.Contains(selected, base+quote)) {
-			pattern = e.All.Answer
+		if uri == fill(e.One.Get) { // this may also look like a bulk request, as ETHUSDT does for ETHUSD
+			return decode(fill(e.One.Answer))
 		}
-		var part any
-		if json.Unmarshal([]byte(fill(pattern)), &part) == nil {
-			body = merge(body, part)
+		selected, isBulk := strings.CutPrefix(uri, fill(e.All.Get))
+		if isBulk && (selected == "" || strings.Contains(selected, base+quote)) {
+			body = merge(body, decode(fill(e.All.Answer)))
 		}
 	}
 	return body
+}
+
+// decode returns the value of a response pattern, or nil if the exchange has no such pattern.
+func decode(text string) (value any) {
+	if json.Unmarshal([]byte(text), &value) != nil {
+		return nil
+	}
+	return value
 }
 
 // merge combines two JSON values of the same shape.
