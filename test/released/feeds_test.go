@@ -218,7 +218,8 @@ func TestHaltBecomesFailureAfterMaxHalt(t *testing.T) {
 func TestHaltCodesAndQueryVariablesKeepWorking(t *testing.T) {
 	t.Parallel()
 	for condition, want := range map[string]string{
-		"$.state == H": "10.5", "$.state == F": "10.5", "$.reason == 1": "10.5", "$.other == H": "", "$.other != 0": "",
+		"$.state == H": "10.5", "$.state == T": "10.5", "$.reason == 1": "10.5", "$.other == H": "", "$.other != 0": "",
+		"$.state == F": "", // the source fails, because 68b6298 read "0" and F as the same flag, and reported a halt
 	} {
 		dir := t.TempDir()
 		text := `{sources: {a: {pair: A-USD, url: "${MOCK_URL}/codes?symbol=A${AUTH}", price: $.price, halt_if: ` +
