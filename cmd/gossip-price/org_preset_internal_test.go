@@ -12,7 +12,7 @@ func TestPresetWritesEachSettingOnce(t *testing.T) { //nolint:paralleltest // ch
 		c.run(0, "Created", "org new "+dir+" --preset onchain "+flags)
 		text := c.read(dir + "/network.env")
 		for name, value := range map[string]string{
-			"GP_FETCHPRICEINTERVAL": "15s", "GP_PRICERULE": "median", "GP_MEDIANTOLERANCE": "40%", "GP_MAXDEVIATION": "1%",
+			"GP_FETCHPRICEINTERVAL": "15s", "GP_PRICERULE": "median", "GP_MEDIANTOLERANCE": "45%", "GP_MAXDEVIATION": "1%",
 			"GP_QUORUMTOLERANCE": "20%",
 		} {
 			if strings.Count(text, name) != 1 || !strings.Contains(text, "\n"+name+"="+value+"\n") {

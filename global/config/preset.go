@@ -17,7 +17,7 @@ func Preset(name string) ([]string, error) {
 			"GP_SOURCES=kraken,bitstamp,cryptocom,bitfinex,coinbase,binance:USDT,okx:USDT",
 			"GP_PRICERULE=median",
 			// With five points less on either, flaky exchanges and a node down miss the targets of "bench.sh crises".
-			"GP_MEDIANTOLERANCE=40%",
+			"GP_MEDIANTOLERANCE=45%",
 			"GP_QUORUMTOLERANCE=20%",
 			"GP_FETCHPRICEINTERVAL=15s",
 			"GP_SETTLEPERIOD=5s",

@@ -197,7 +197,7 @@ func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 			"the price resumes at the next refresh. To avoid such pauses, give the pair two working sources without refresh.")
 	} else if disagree {
 		remedies = append(remedies, "The sources disagree. To keep pricing in a volatile market, use GP_PRICERULE=median "+
-			"with at least three sources, and set GP_MEDIANTOLERANCE (such as 40%) or raise it. A pair's tolerance in "+
+			"with at least three sources, and set GP_MEDIANTOLERANCE (such as 45%) or raise it. A pair's tolerance in "+
 			"GP_FEEDS overrides that. If one source is wrong, remove it from GP_SOURCES or GP_FEEDS.")
 	}
 	if len(remedies) == 0 && q.Err != nil {
