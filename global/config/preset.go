@@ -16,7 +16,8 @@ func Preset(name string) ([]string, error) {
 			// Each has a bulk call. The direct ones also price USDT, and it takes five of them to outvote two wrong ones.
 			"GP_SOURCES=kraken,bitstamp,cryptocom,bitfinex,coinbase,binance:USDT,okx:USDT",
 			"GP_PRICERULE=median",
-			// With five points less on either, flaky exchanges and a node down miss the targets of "bench.sh crises".
+			// In "bench.sh crises", with flaky exchanges and a node down, a median tolerance of 40% only just meets the
+			// target for gaps, and a quorum tolerance of 15% misses the target for lost rounds.
 			"GP_MEDIANTOLERANCE=45%",
 			"GP_QUORUMTOLERANCE=20%",
 			"GP_FETCHPRICEINTERVAL=15s",

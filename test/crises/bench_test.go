@@ -52,7 +52,9 @@ func compareRecordings(t *testing.T, episodes []episode) {
 		printRow(t, e.name+" | "+market, usual, preset)
 		liquid := score{rounds: preset.rounds - preset.thin, lost: preset.lost - preset.lostThin}
 		showsGaps := e.Step <= time.Minute
-		if liquid.lostPercent() > maxLostPercent || showsGaps && preset.liquidGap > maxGap || preset.outside > 0 {
+		missesTarget := liquid.lostPercent() > maxLostPercent || showsGaps && preset.liquidGap > maxGap
+		isOftenThin := 3*preset.thin > preset.rounds // then even three last trades may be too far apart for a majority
+		if missesTarget && !isOftenThin || preset.outside > 0 {
 			t.Errorf("%s: got %+v with the preset, want no price out of range and, unless the market is thin, "+
 				"at most %d%% lost and gaps up to %s", e.name, preset, maxLostPercent, maxGap)
 		}

@@ -61,13 +61,14 @@ func (x *Exchanges) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // respond fills in the exchange's response pattern for each market that the request covers.
-func (x *Exchanges) respond(e *source.Exchange, uri string, book Book) (body any) {
+func (x *Exchanges) respond(e *source.Exchange, uri string, book Book) any {
 	markets := map[price.Pair]Book{"USDT-USD": {Price: cmp.Or(book.USDT, 1)}}
 	for _, coin := range x.Coins {
 		if !book.Unlisted {
 			markets[price.Pair(coin+"-USD")], markets[price.Pair(coin+"-USDT")] = book, book
 		}
 	}
+	var single, bulk any
 	for pair, b := range markets {
 		if !strings.Contains(e.One.Answer, "{ASK}") { // it has a rate instead of a book
 			b.Spread = 0
@@ -83,15 +84,16 @@ func (x *Exchanges) respond(e *source.Exchange, uri string, book Book) (body any
 			"{BID}", fmt.Sprintf("%.12f", b.Price*(1-b.Spread/2)), "{ASK}", fmt.Sprintf("%.12f", b.Price*(1+b.Spread/2)),
 			"{INVERSE}", fmt.Sprintf("%.18f", 1/b.Price), "{TIME}", fmt.Sprint(time.Now().UnixMilli()),
 		).Replace
-		if uri == fill(e.One.Get) { // this may also look like a bulk request, as ETHUSDT does for ETHUSD
-			return decode(fill(e.One.Answer))
-		}
-		selected, isBulk := strings.CutPrefix(uri, fill(e.All.Get))
-		if isBulk && (selected == "" || strings.Contains(selected, base+quote)) {
-			body = merge(body, decode(fill(e.All.Answer)))
+		if selected, isBulk := strings.CutPrefix(uri, fill(e.All.Get)); uri == fill(e.One.Get) {
+			single = merge(single, decode(fill(e.One.Answer)))
+		} else if isBulk && (selected == "" || strings.Contains(selected, base+quote)) {
+			bulk = merge(bulk, decode(fill(e.All.Answer)))
 		}
 	}
-	return body
+	if single != nil { // a request for ETHUSDT also looks like a bulk request that selects ETHUSD
+		return single
+	}
+	return bulk
 }
 
 // decode returns the value of a response pattern, or nil if the exchange has no such pattern.
