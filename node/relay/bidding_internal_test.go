@@ -40,25 +40,21 @@ func (r *running) expectWithin(limit time.Duration, usd string) {
 	}
 }
 
-// misleadingRPC returns an RPC whose fee advice may be right, wrong or missing.
+// misleadingRPC returns an RPC whose suggestions may be right, wrong or missing.
 func misleadingRPC(random *rand.Rand) rpcHandler {
 	suggest := []rpcHandler{
 		passThrough, reject("no"), returning("0x0"), returning(hexutil.Uint64(70_000)), returning(hexutil.Uint64(1e6 * gwei)),
 	}[random.IntN(5)]
-	history := []rpcHandler{passThrough, reject("no")}[random.IntN(2)]
 	return func(c *call) rpcResponse {
-		switch c.Method {
-		case "eth_maxPriorityFeePerGas", "eth_gasPrice":
+		if c.Method == "eth_maxPriorityFeePerGas" || c.Method == "eth_gasPrice" {
 			return suggest(c)
-		case "eth_feeHistory":
-			return history(c)
 		}
 		return c.pass()
 	}
 }
 
 // Each push starts in one market, which may be beyond the limit, and must end soon after that changes to an
-// affordable one. Six bids take 12 blocks, and the price is readable in the next.
+// affordable one. Six bids take 12 blocks, and the price is readable in the next. This needs eth_feeHistory.
 func TestAffordablePriceIsMinedWithinSixBids(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(16) {
@@ -181,19 +177,14 @@ func TestRaisedTipDoesNotOutlastTheSpike(t *testing.T) {
 	withFeeMarket(t, gwei, time.Second, func(m *feeMarket) {
 		m.quiet.Store(true)
 		r := m.start()
-		lastTip := func() *big.Int {
-			history, err := m.client.FeeHistory(m.t.Context(), 1, nil, []float64{50})
-			m.check(err)
-			return history.Reward[0][0]
-		}
-		r.rpc.set(on("eth_maxPriorityFeePerGas", func(*call) rpcResponse { return result((*hexutil.Big)(lastTip())) }))
+		r.rpc.set(on("eth_maxPriorityFeePerGas", m.suggestLastTip))
 		for i, floor := range []int64{0, 0, 10 * gwei, 0} {
 			m.chain.outside(func() { m.eth.TxPool().SetGasTip(big.NewInt(floor)) })
 			usd := strconv.Itoa(3000 + 100*i)
 			r.give(m.row(usd))
 			r.expectWithin(5*time.Minute, usd)
 		}
-		if got := lastTip(); got.Int64() > gwei {
+		if got := m.lastTip(); got.Int64() > gwei {
 			m.t.Errorf("tip after the spike = %s wei, want at most 1 gwei:\n%s", got, r.log)
 		}
 	})
@@ -271,5 +262,38 @@ func TestLostBidDoesNotRaiseLaterOnes(t *testing.T) {
 		if tip := sent[len(sent)-1].GasTipCap(); tip.Uint64() > gwei {
 			m.t.Errorf("tip = %v wei while others pay 0.1 gwei, want at most 1 gwei", tip)
 		}
+	})
+}
+
+func TestUnforwardedTransactionIsReplaced(t *testing.T) {
+	t.Parallel()
+	withFeeMarket(t, gwei/100, 2*time.Second, func(m *feeMarket) {
+		m.minTip.Store(gwei / 1000)
+		pool := new(providerPool)
+		pool.holding.Store(true)
+		r := m.startWithRPC(on(sendMethod, pool.send))
+		r.give(m.row("3000"))
+		m.wait(30 * time.Second)
+		pool.holding.Store(false)
+		r.expectWithin(30*time.Second, "3000")
+		m.expectFirstPushCost(r, gwei/50)
+	})
+}
+
+func TestRemedyWorksWhenNoReplacementFits(t *testing.T) {
+	t.Parallel()
+	withFeeMarket(t, 30*gwei, ethereumBlock, func(m *feeMarket) {
+		pool, row := new(providerPool), m.row("3000")
+		pool.holding.Store(true)
+		r := m.startWithRPC(on(sendMethod, pool.send))
+		r.give(row)
+		m.wait(3 * time.Minute)
+		pool.holding.Store(false)
+		m.wait(time.Minute)
+		r.expectNotReady("at the limit", "can't be raised", "GP_RELAYMAXFEE is 50", "15% more", "GP_RELAYRPC")
+		r.stop()
+		r = m.startWithRPC(on(sendMethod, pool.send), func(o *Options) { o.MaxFee = 57.5 * gwei })
+		r.give(row)
+		r.expectWithin(time.Minute, "3000")
 	})
 }

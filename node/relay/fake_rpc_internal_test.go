@@ -4,16 +4,19 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"math/big"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/rpc"
+	"golang.org/x/time/rate"
 
 	"github.com/gossip-price/gossip-price/global"
 )
@@ -114,6 +117,42 @@ func slow(d time.Duration) rpcHandler {
 		global.Wait(c.ctx, d)
 		return c.pass()
 	}
+}
+
+// rateLimited rejects the requests that exceed a number per second.
+func rateLimited(perSecond int, next rpcHandler) rpcHandler {
+	limiter := rate.NewLimiter(rate.Limit(perSecond), perSecond)
+	return func(c *call) rpcResponse {
+		if !limiter.Allow() {
+			return respond(http.StatusTooManyRequests, "")(c)
+		}
+		return next(c)
+	}
+}
+
+// providerPool is the mempool of a provider's node. While holding is set, the node accepts transactions that it will
+// never forward. As in Geth, only one with 10% higher fees replaces them.
+type providerPool struct {
+	holding atomic.Bool
+	held    atomic.Pointer[types.Transaction]
+}
+
+func (p *providerPool) send(c *call) rpcResponse {
+	tx := c.tx()
+	if old := p.held.Load(); old != nil && old.Nonce() == tx.Nonce() {
+		isRaised := func(fee, old *big.Int) bool { return fee.Cmp(old) > 0 && 10*fee.Int64() >= 11*old.Int64() }
+		if old.Hash() == tx.Hash() {
+			return reject("already known")(c)
+		}
+		if !isRaised(tx.GasTipCap(), old.GasTipCap()) || !isRaised(tx.GasFeeCap(), old.GasFeeCap()) {
+			return reject("replacement transaction underpriced")(c)
+		}
+	}
+	if p.holding.Load() {
+		p.held.Store(tx)
+		return lose(c)
+	}
+	return c.pass()
 }
 
 // fakeRPC is a proxy between a client and the chain. Like many providers, it doesn't support batch requests.

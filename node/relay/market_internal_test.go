@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/consensus/misc/eip1559"
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -37,6 +38,8 @@ type feeMarket struct {
 	baseFee atomic.Int64 // the other users steer the base fee toward this
 	minTip  atomic.Int64 // what they pay; a lower tip is not mined
 	quiet   atomic.Bool  // there are no other users, and no empty blocks
+	idle    atomic.Bool  // blocks are nearly empty
+	idleTip atomic.Int64 // what the one other user of an idle chain pays
 }
 
 // newFeeMarket must be called outside the synctest bubble, and open inside it.
@@ -121,13 +124,26 @@ func (m *feeMarket) mineAt(now time.Time) error {
 func (m *feeMarket) otherUsers(base, gasTaken int64) *types.Transaction {
 	change := float64(m.baseFee.Load())/float64(base) - 1
 	gas := max(int64(blockGas/2*min(1+8*change, 2))-gasTaken, 1_000_000)
+	tip := m.minTip.Load()
+	if m.idle.Load() {
+		gas, tip = blockGas/100, m.idleTip.Load()
+	}
 	key := keysOf(m.t, "e")[0]
 	secret := key.Secret()
 	signer := types.LatestSigner(m.eth.BlockChain().Config())
 	return types.MustSignNewTx(crypto.ToECDSAUnsafe(secret[:]), signer, &types.DynamicFeeTx{
 		Nonce: m.eth.TxPool().Nonce(common.Address(key.Address())), Data: []byte{byte(vm.INVALID)}, Gas: uint64(gas),
-		GasTipCap: big.NewInt(m.minTip.Load()), GasFeeCap: big.NewInt(base + m.minTip.Load()),
+		GasTipCap: big.NewInt(tip), GasFeeCap: big.NewInt(base + tip),
 	})
+}
+
+// suggestLastTip responds like anvil, which suggests the tip of the latest block.
+func (m *feeMarket) suggestLastTip(*call) rpcResponse { return result((*hexutil.Big)(m.lastTip())) }
+
+func (m *feeMarket) lastTip() *big.Int {
+	history, err := m.client.FeeHistory(context.Background(), 1, nil, []float64{50})
+	m.check(err)
+	return history.Reward[0][0]
 }
 
 // paidBy returns what a relay has paid in wei, and checks that it has kept to its limits.

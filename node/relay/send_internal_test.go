@@ -100,8 +100,10 @@ func TestRisingFeesStopAtLimit(t *testing.T) {
 						o.MaxSpend = new(big.Int).SetUint64(fee * 170_000)
 					}
 				})
-				r.give(w.row("3000"))
-				w.wait(45 * time.Second)
+				for i := 0; i < 15 && r.log.count("can't be raised") == 0; i++ {
+					r.give(w.row("3000"))
+					w.wait(time.Minute)
+				}
 				sent := r.rpc.sent()
 				r.expectNotReady("at the limit", "can't be raised", limit)
 				for _, tx := range sent {

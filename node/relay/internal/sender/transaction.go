@@ -40,21 +40,28 @@ func (s *Sender) newCall(rows []consensus.Row) (ethereum.CallMsg, error) {
 	return ethereum.CallMsg{From: s.payer(), To: &s.Contract, Data: data}, err
 }
 
+// offer is a signed transaction and the bid that it makes.
+type offer struct {
+	*types.Transaction
+	bid bid
+}
+
 // buildTransaction returns a signed transaction for rows, which must be sorted by pair. It fails if the
 // transaction would exceed a limit.
-func (s *Sender) buildTransaction(ctx context.Context, rows []consensus.Row, m market) (*types.Transaction, error) {
+func (s *Sender) buildTransaction(ctx context.Context, rows []consensus.Row, m market) (offer, error) {
 	call, err := s.newCall(rows)
 	if err != nil {
-		return nil, err
+		return offer{}, err
 	}
 	if call.Gas, err = s.chooseGas(ctx, call, len(rows)); err != nil {
-		return nil, err
+		return offer{}, err
 	}
-	fees, err := s.chooseFees(m, call.Gas, len(rows))
+	fees, err := s.chooseBid(m, call.Gas, len(rows))
 	if err != nil {
-		return nil, err
+		return offer{}, err
 	}
-	return s.sign(s.newTransaction(call, fees))
+	tx, err := s.sign(s.newTransaction(call, fees))
+	return offer{tx, fees}, err
 }
 
 // chooseGas returns the gas limit. The estimate doubles as a dry run, so the relay doesn't pay for prices
@@ -78,7 +85,7 @@ func (s *Sender) chooseGas(ctx context.Context, call ethereum.CallMsg, prices in
 	return max(estimate, min(gas, blockLimit)), nil
 }
 
-func (s *Sender) newTransaction(call ethereum.CallMsg, fees gasFees) *types.Transaction {
+func (s *Sender) newTransaction(call ethereum.CallMsg, fees bid) *types.Transaction {
 	var content types.TxData = &types.DynamicFeeTx{
 		ChainID: s.ChainID, Nonce: s.account.Nonce, To: call.To, Data: call.Data,
 		Gas: call.Gas, GasTipCap: fees.tip, GasFeeCap: fees.feeCap,
