@@ -92,7 +92,7 @@ func TestOutOfGasRaisesMargin(t *testing.T) {
 	withoutReplay := func(c *call) rpcResponse {
 		var message struct{ From common.Address }
 		if c.Method == "eth_call" && json.Unmarshal(c.Params[0], &message) == nil && message.From != (common.Address{}) {
-			return reject("header not found")(c)
+			return reject("missing trie node")(c)
 		}
 		return estimateTimes(70)(c)
 	}

@@ -1,0 +1,49 @@
+package relay
+
+import (
+	"net/http"
+	"testing"
+	"time"
+)
+
+func TestPricesArriveDespiteARateLimit(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startWithRPC(rateLimited(6, passThrough))
+		w.wait(settle)
+		w.deliver("3000", r)
+		w.expect("with six requests per second", "3000.00", 1)
+		r.expectNoWarning()
+	})
+}
+
+func TestOnlyTransientErrorsAreRetried(t *testing.T) {
+	t.Parallel()
+	withCode := func(code int) rpcHandler {
+		return func(*call) rpcResponse { return rpcResponse{Error: &rpcError{Code: code, Message: "no"}} }
+	}
+	with(t, newContract, func(w *world) {
+		for name, test := range map[string]struct {
+			fault rpcHandler
+			calls int
+		}{
+			"HTTP status":    {respond(http.StatusTooManyRequests, ""), 4},
+			"status as code": {withCode(429), 4},
+			"EIP-1474":       {withCode(-32005), 4},
+			"message":        {reject("over rate limit"), 4},
+			"lagging server": {reject("header not found"), 4},
+			"unsupported":    {reject("method not found"), 1},
+			"revert":         {reject("execution reverted"), 1},
+			"too large":      {reject("gas limit exceeded"), 1},
+			"wrong API key":  {respond(http.StatusUnauthorized, ""), 1},
+		} {
+			provider, start := w.newRPC(), time.Now()
+			provider.set(test.fault)
+			_, err := newSharedChain(provider.dial()).ChainID(w.t.Context())
+			if got := len(provider.received("eth_chainId")); err == nil || got != test.calls || time.Since(start) > 4*time.Second {
+				w.t.Errorf("%s: error %v after %d calls and %s, want an error after %d calls and at most 4 s",
+					name, err, got, time.Since(start), test.calls)
+			}
+		}
+	})
+}
