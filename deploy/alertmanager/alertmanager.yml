@@ -100,6 +100,9 @@ inhibit_rules:
   - source_matchers: [alertname = RelayNotReady]
     target_matchers: [alertname = RelayFeedOld]
     equal: [job, network, instance]
+  - source_matchers: [alertname = RelayBudgetRunningOut]
+    target_matchers: [alertname = RelayBudgetLow]
+    equal: [job, network, instance]
   # The relay is scraped in a separate job, so only the network label links it to its nodes.
   - source_matchers: [alertname =~ "QuorumLost|NoPrices", network != ""]
     target_matchers: [alertname = RelayFeedOld]

@@ -672,3 +672,34 @@ groups:
           action: >-
             Fund the relay's account. Its address is in the `pays` field of the log of {{ $labels.instance }}.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaybalancelow
+
+      - alert: RelayBudgetLow
+        expr: |-
+          gossip_price_relay_spent / gossip_price_relay_max_spend >= 0.5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Relay {{ $labels.instance }} has spent {{ $value | humanizePercentage }} of its daily limit'
+          description: >-
+            The relay has spent at least half of GP_RELAYMAXSPEND today, so the rest may not cover a crash.
+          action: >-
+            Raise GP_RELAYMAXSPEND on {{ $labels.instance }}, check its balance, and restart it.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaybudgetlow
+
+      # A crash can use up the limit long before anyone reads a warning. The trend ignores the zero that a relay
+      # reports while it restarts.
+      - alert: RelayBudgetRunningOut
+        expr: |-
+          gossip_price_relay_spent / gossip_price_relay_max_spend >= 0.5
+          and predict_linear((gossip_price_relay_spent > 0)[10m:30s], 30 * 60) > gossip_price_relay_max_spend
+        for: 1m
+        keep_firing_for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Relay {{ $labels.instance }} is about to reach its daily limit'
+          description: >-
+            The relay has spent half of GP_RELAYMAXSPEND, and at its current pace the rest lasts less than 30
+            minutes. It then pushes nothing until midnight UTC.
+          action: >-
+            Raise GP_RELAYMAXSPEND on {{ $labels.instance }}, check its balance, and restart it.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaybudgetrunningout

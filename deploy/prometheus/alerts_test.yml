@@ -725,6 +725,30 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{instance="a"}', value: 1}
+  - name: 'a crash pages before the daily limit runs out, and steady spending only warns, also after a restart'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_relay_spent{instance="crash"}', values: '0+0.125x24'}
+      - {series: 'gossip_price_relay_spent{instance="steady"}', values: '2+0.002x5 0 2.014+0.002x17'}
+      - {series: 'gossip_price_relay_spent{instance="calm"}', values: '0.1x10 1.4x13'}
+      - {series: 'gossip_price_relay_spent{instance="older release"}', values: '0+0.125x24'}
+      - {series: 'gossip_price_relay_max_spend{instance="crash"}', values: '3x24'}
+      - {series: 'gossip_price_relay_max_spend{instance="steady"}', values: '3x24'}
+      - {series: 'gossip_price_relay_max_spend{instance="calm"}', values: '3x24'}
+    promql_expr_test:
+      - expr: 'count by (instance) (ALERTS{alertname="RelayBudgetLow", alertstate="firing"})'
+        eval_time: 0m
+      - expr: 'count by (instance) (ALERTS{alertname="RelayBudgetLow", alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{instance="crash"}', value: 1}
+          - {labels: '{instance="steady"}', value: 1}
+      - expr: 'count by (instance) (ALERTS{alertname="RelayBudgetRunningOut", alertstate="firing"})'
+        eval_time: 12m
+      - expr: 'count by (instance) (ALERTS{alertname="RelayBudgetRunningOut", alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{instance="crash"}', value: 1}
   - name: 'one source is silent, another one frozen, a third is well'
     interval: 1m
     input_series:

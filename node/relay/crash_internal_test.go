@@ -58,7 +58,7 @@ func TestCrashReachesConsumersInTime(t *testing.T) { //nolint:paralleltest // si
 			m.check(err)
 			m.wait(blockTime)
 			limits := func(o *Options) {
-				o.Others, o.MaxFee, o.MaxSpend = forge.Addresses(m.payers[:2]), 300*gwei, big.NewInt(3*params.Ether)
+				o.Others, o.MaxFee, o.MaxSpend = forge.Addresses(m.payers[:2]), 300*gwei, big.NewInt(5*params.Ether)
 			}
 			one, two := m.start(limits), m.start(limits, m.secondPayer)
 			moments := m.runCrash(n, []*running{one, two})

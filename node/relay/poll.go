@@ -56,7 +56,7 @@ func (r *Relay) poll(ctx context.Context) (busy bool, err error) {
 		r.update(func(s *status) { s.pushErr = err })
 		return false, err
 	}
-	r.gauges.spent.Set(spending.Ether(spent))
+	r.update(func(s *status) { s.spent = spending.Ether(spent) })
 	r.publishProgress()
 	busy, err = r.push(ctx, v)
 	wasApart := func(seen seenPrice) bool { return !seen.lastApart.IsZero() }

@@ -221,6 +221,7 @@ type status struct {
 	blockTime    time.Time
 	readAt       time.Time
 	deliveryTime time.Duration
+	spent        float64 // today, in the native token
 
 	unreadSince time.Time // start of the current run of failed or unfinished reads; zero if none
 	readErr     error     // from the last read

@@ -3,7 +3,6 @@ package relay
 import (
 	"context"
 	"fmt"
-	"math/big"
 	"net/http"
 	"slices"
 	"strings"
@@ -21,7 +20,8 @@ import (
 
 // Checks implements api.Checker.
 func (r *Relay) Checks() []health.Check {
-	return slices.Concat([]health.Check{r.checkNodes(), r.checkChain()}, r.rosterChecks(), r.signerChecks())
+	checks := slices.Concat([]health.Check{r.checkNodes(), r.checkChain()}, r.rosterChecks(), r.signerChecks())
+	return append(checks, r.checkBudget())
 }
 
 // Ready implements api.Checker. It returns the failing checks. There are none while at least one node is
@@ -107,16 +107,6 @@ func (r *Relay) summarize(problems []string, what string) string {
 	return strings.Join(problems, "")
 }
 
-// logBudget logs how many pushes the daily limit pays for while gas costs GP_RELAYMAXFEE.
-func (r *Relay) logBudget() {
-	const gasPerPush, gasPerSignature, gasPerPrice = 33_300, 4_800, 17_300 // fitted to docs/internals/gas.md
-	quorum := r.snapshot().settings.At(time.Now()).Quorum
-	gas := big.NewInt(int64(gasPerPush + quorum*gasPerSignature + len(r.Pairs)*gasPerPrice))
-	cost := new(big.Int).Mul(gas, new(big.Int).SetUint64(max(r.MaxFee, 1)))
-	r.Log.Info("pushes that GP_RELAYMAXSPEND buys at GP_RELAYMAXFEE; a crash can need 150",
-		"pushes", new(big.Int).Div(r.MaxSpend, cost), "pairs", len(r.Pairs), "gas_per_push", gas)
-}
-
 // reportEvery is how often the reporter checks for state changes to log.
 const reportEvery = time.Second
 
@@ -132,6 +122,8 @@ type reported struct {
 	warned   bool      // the last line about pushing was a warning
 	warnings faultlog.Throttle
 	contract health.Check
+
+	lowBudget bool
 }
 
 func (r *Relay) reportLoop(ctx context.Context) {
@@ -166,6 +158,7 @@ func (r *Relay) report() {
 		r.warn(v.err.Error(), false)
 	}
 	r.reportContractCheck()
+	r.reportBudget()
 }
 
 func (r *Relay) warn(reason string, always bool) {
@@ -192,7 +185,6 @@ func (r *Relay) reportContractCheck() {
 type gauges struct {
 	rounds  *prometheus.GaugeVec
 	balance prometheus.Gauge
-	spent   prometheus.Gauge
 }
 
 func (r *Relay) registerGauges() gauges {
@@ -201,6 +193,14 @@ func (r *Relay) registerGauges() gauges {
 		Name: "gossip_price_relay_heartbeat_seconds",
 		Help: "Interval after which a price is pushed even if it has not moved (GP_RELAYHEARTBEAT).",
 	}).Set(r.Heartbeat.Seconds())
+	with.NewGauge(prometheus.GaugeOpts{
+		Name: "gossip_price_relay_max_spend",
+		Help: "The most that the relay may pay per day, in the chain's native token (GP_RELAYMAXSPEND).",
+	}).Set(r.dailyLimit())
+	with.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "gossip_price_relay_spent",
+		Help: "Fees that the relay has paid today (UTC), in the chain's native token.",
+	}, func() float64 { return r.snapshot().spent })
 	with.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "gossip_price_relay_ready",
 		Help: "1 if the relay is ready (a node is streaming prices and the contract is up to date), else 0.",
@@ -213,10 +213,6 @@ func (r *Relay) registerGauges() gauges {
 		balance: with.NewGauge(prometheus.GaugeOpts{
 			Name: "gossip_price_relay_balance",
 			Help: "Balance of the relay's account, in the chain's native token.",
-		}),
-		spent: with.NewGauge(prometheus.GaugeOpts{
-			Name: "gossip_price_relay_spent",
-			Help: "Fees that the relay has paid today (UTC), in the chain's native token.",
 		}),
 	}
 	for i, pair := range r.Pairs {

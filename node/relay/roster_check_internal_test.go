@@ -53,8 +53,8 @@ func TestRosterWarningsLeaveRelayReady(t *testing.T) {
 		w.check(os.Remove(r.SignersFile))
 		r.stayReady(11*time.Second + compareInterval)
 		expectContains(w.t, fmt.Sprint(r.Checks()), "roster warning read roster", "contract warning from")
-		if checks := w.start(w.secondPayer).Checks(); len(checks) != 2 {
-			w.t.Errorf("checks without a roster = %v, want 2", checks)
+		if checks := w.start(w.secondPayer).Checks(); len(checks) != 3 {
+			w.t.Errorf("checks without a roster = %v, want 3", checks)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
 )
 
@@ -195,6 +197,34 @@ func TestUnminedBidIsNotSpentAfterRestart(t *testing.T) {
 		r = w.startReady(inDir)
 		if got, want := r.gauge("spent"), w.feesPaid(); got != want {
 			w.t.Errorf("counted %g, want the %g paid", got, want)
+		}
+	})
+}
+
+// Each push costs a little over a tenth of the daily limit.
+func TestBudgetWarnsFromHalfOfTheLimitUntilMidnight(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		w.skip(12*time.Hour - 2*time.Minute)
+		r := w.startWithRPC(withReceiptFields(map[string]any{"l1Fee": hexutil.Uint64(params.Ether / 10)}))
+		warns := func() bool {
+			return slices.ContainsFunc(r.Checks(), func(c health.Check) bool {
+				return c.Name == "budget" && c.State == health.Warning
+			})
+		}
+		for push := 1; push <= 6; push++ {
+			w.deliver(strconv.Itoa(3000+100*push), r)
+			r.expectReady("within the limit")
+			if want := push >= 5; warns() != want {
+				w.t.Errorf("after %d pushes: checks = %v, want a budget warning: %t", push, r.Checks(), want)
+			}
+		}
+		if r.log.count("half of the daily limit") != 1 || r.gauge("max_spend") != 1 {
+			w.t.Errorf("max_spend = %v, want 1, and one warning in the log:\n%s", r.gauge("max_spend"), r.log)
+		}
+		w.skip(3 * time.Minute)
+		if warns() {
+			w.t.Errorf("after midnight: checks = %v, want no budget warning", r.Checks())
 		}
 	})
 }

@@ -77,6 +77,8 @@ func inhibitions() []inhibition {
 		[]string{"PricesNotStored pair=ETH-USD", "NodeNotReady"},
 		[]string{"PricesNotStored pair=BTC-USD"},
 	}, {
+		"RelayBudgetRunningOut instance=a", []string{"RelayBudgetLow instance=a"}, []string{"RelayBudgetLow instance=b"},
+	}, {
 		"RelayNotReady instance=a",
 		[]string{"RelayFeedOld instance=a"},
 		[]string{"RelayFeedOld instance=b", "RelayBalanceLow instance=a"},

@@ -1,0 +1,51 @@
+package relay
+
+import (
+	"cmp"
+	"fmt"
+	"math/big"
+	"time"
+
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
+)
+
+// logBudget logs how many pushes the daily limit pays for while gas costs GP_RELAYMAXFEE.
+func (r *Relay) logBudget() {
+	const gasPerPush, gasPerSignature, gasPerPrice = 33_300, 4_800, 17_300 // fitted to docs/internals/gas.md
+	quorum := r.snapshot().settings.At(time.Now()).Quorum
+	gas := big.NewInt(int64(gasPerPush + quorum*gasPerSignature + len(r.Pairs)*gasPerPrice))
+	cost := new(big.Int).Mul(gas, new(big.Int).SetUint64(max(r.MaxFee, 1)))
+	r.Log.Info("pushes that GP_RELAYMAXSPEND buys at GP_RELAYMAXFEE; a crash can need 500",
+		"pushes", new(big.Int).Div(r.MaxSpend, cost), "pairs", len(r.Pairs), "gas_per_push", gas)
+}
+
+// dailyLimit returns GP_RELAYMAXSPEND in the native token. Only Run requires it to be set.
+func (r *Relay) dailyLimit() float64 { return spending.Ether(cmp.Or(r.MaxSpend, new(big.Int))) }
+
+// checkBudget warns once half of the daily limit is spent, like the RelayBudgetLow alert. A crash can use up the
+// rest in minutes, so a later warning would leave no time to act.
+func (r *Relay) checkBudget() health.Check {
+	spent, limit := r.snapshot().spent, r.dailyLimit()
+	check := health.Check{
+		Name:   "budget",
+		State:  health.OK,
+		Detail: fmt.Sprintf("the relay has spent %.3g today, and GP_RELAYMAXSPEND is %g", spent, limit),
+	}
+	if spent >= limit/2 {
+		check.State = health.Warning
+		check.Meaning = "Once it reaches the limit, this relay pushes nothing until midnight UTC."
+		check.Remedy = "Raise GP_RELAYMAXSPEND, check the relay's balance, and restart the relay."
+	}
+	return check
+}
+
+// reportBudget logs when the "budget" check starts to warn.
+func (r *Relay) reportBudget() {
+	check := r.checkBudget()
+	isLow := check.State != health.OK
+	if isLow && !r.reported.lowBudget {
+		r.Log.Warn("at least half of the daily limit is spent", "reason", check.Detail, "remedy", check.Remedy)
+	}
+	r.reported.lowBudget = isLow
+}
