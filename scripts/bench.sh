@@ -25,8 +25,9 @@
 #          Each is a .csv file with a time column and a price column for each of two to seven exchanges.
 #          TABLE selects one table: recordings, sources (faulty exchanges) or nodes (faults that differ from node to
 #          node). The settings change the preset, as in GP_QUORUMTOLERANCE=10%.
-#        scripts/bench.sh relay
-#          Delay and cost of getting a generated crash on chain while gas spikes.
+#        scripts/bench.sh relay [crash|bidding]
+#          Delay and cost of getting prices on chain: in a generated crash while gas spikes, and in a dozen scenarios
+#          with faulty providers and misleading fees.
 #        scripts/bench.sh input
 #          Parsing cost of each kind of input: at its typical size, at ten times that, and over its limit.
 #        scripts/bench.sh start [FLAG...]
@@ -49,6 +50,9 @@
 #         recovers within 30 minutes. The base fee rises from 5 to 100 gwei, blocks require a tenth of it as a tip,
 #         and one relay is killed at the bottom. A move is a change of 0.5% in the exchanges' median. Its delay lasts
 #         until consumers read a price observed after it, or within 0.5% of one.
+#         In the bidding scenarios, one relay pushes prices that move in every round, and a delay runs from the start
+#         of a round. They last 10 minutes with 20 pairs, or 20 to 75 minutes with two. All run on go-ethereum, with
+#         the block time and fees of the chain that they are named after.
 # idle    Four nodes and a bootstrap node run 10-minute rounds, and are measured after six minutes. The figure is
 #         anonymous memory, not RSS.
 # load    Every row is verified at the end. CPU and memory include the bootstrap node, and exclude Postgres. The two
@@ -186,7 +190,14 @@ case ${1:-} in
     say "expect about five minutes per day of one-minute samples, and four more per recording for the faults"
     measure "^TestPresetKeepsPricingThroughRecordings\$/${3:-}" ./test/crises | sed -u 's/^| Added/\n&/'
     ;;
-  relay) measure '^TestCrashReachesConsumersInTime$' ./node/relay ;;
+  relay)
+    [[ ${2:-crash} =~ ^(crash|bidding)$ ]] || die "usage: scripts/bench.sh relay [crash|bidding]"
+    status=0
+    [ "${2:-}" = bidding ] || measure '^TestCrashReachesConsumersInTime$' ./node/relay || status=1
+    echo
+    [ "${2:-}" = crash ] || measure '^TestBiddingIsNeitherSlowNorCostly$' ./node/relay || status=1
+    exit "$status"
+    ;;
   input)
     say "this takes about three minutes"
     go test -p 1 -run '^$' -bench '^BenchmarkInput' -benchmem -count 3 ./cmd/... ./consensus/roster ./global/... | compare_sizes
