@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 )
@@ -19,10 +21,11 @@ import (
 // unset shell variable, and falling back to the default could check the wrong contract.
 type contractCheckFlags struct {
 	networkFlags
-	contract string
-	owner    string
-	data     bool
-	json     bool
+	contract    string
+	owner       string
+	trustRoster bool
+	data        bool
+	json        bool
 }
 
 // comparison is the result of contract check, as printed by --json. Its slices are never nil.
@@ -53,7 +56,10 @@ func checkCommand(env *cli.Env) *cobra.Command {
 		Long: `Compare a deployed GossipPrice contract with the roster: the network name,
 maxAge, and the members and quorum, both current and scheduled. If they differ,
 print the calls that the owner must send, in order, and when to send each one.
-The exit code is 0 only if there are no differences.` + networkHelp,
+The exit code is 0 only if there are no differences.
+
+If the contract has a set of signers that the roster file never had, the file
+may be outdated, so no calls are printed unless you pass --trust-roster.` + networkHelp,
 		Example: `  gossip-price contract check acme --rpc https://RPC --contract 0x..
   gossip-price contract check roster.txt --network acme --interval 10m --json
 
@@ -71,6 +77,7 @@ The exit code is 0 only if there are no differences.` + networkHelp,
 	cli.TextFlag(f, &flags.contract, "contract", "`ADDRESS` of the GossipPrice contract (default GP_RELAYCONTRACT)")
 	rpcFlag(f)
 	cli.TextFlag(f, &flags.owner, "owner", "also check that this `ADDRESS` owns the contract")
+	f.BoolVar(&flags.trustRoster, "trust-roster", false, "print the calls even if the roster looks outdated")
 	f.BoolVar(&flags.data, "data", false,
 		"print only the calldata that is ready to send, one call per line; the report goes to stderr")
 	f.BoolVar(&flags.json, "json", false, "print the contract's settings, differences and calls as JSON")
@@ -98,6 +105,10 @@ func checkContract(ctx context.Context, env *cli.Env, flags *contractCheckFlags,
 	result := describeContract(address, state)
 	if err := result.compare(state, network, owner, time.Now()); err != nil {
 		return err
+	}
+	// A list of addresses has no history, so it never explains the signers that it replaces.
+	if _, err := os.Stat(source); err == nil && !flags.trustRoster {
+		result.guardAgainstOutdatedRoster(state, network.Roster, time.Now())
 	}
 	if err := writeComparison(env, &result, flags); err != nil {
 		return err
@@ -188,6 +199,31 @@ func (c *comparison) compare(
 	}
 	c.Calls, err = encodeCalls(plan.Calls...)
 	return err
+}
+
+// guardAgainstOutdatedRoster drops the calls if the contract's signers match no period of the roster, because the
+// calls could restore a stolen key. A contract that merely lags has the members of an earlier period. Unknown signers
+// in a scheduled change only cause a warning, because that is also what 'org change --cancel' leaves behind.
+func (c *comparison) guardAgainstOutdatedRoster(state contractState, members *roster.Roster, now time.Time) {
+	if len(c.Calls) == 0 {
+		return
+	}
+	isKnown := func(term roster.Term) bool {
+		matches := func(p roster.Period) bool { return slices.Equal(p.Members, term.Members) }
+		return slices.ContainsFunc(members.Periods(), matches)
+	}
+	if !isKnown(state.At(now)) {
+		c.Calls = []printedCall{}
+		c.addDifference("this roster may be outdated, because it never had the contract's set of signers; " +
+			"get the current roster from the network's operators, or pass --trust-roster if this is it")
+		return
+	}
+	for _, term := range state.Terms {
+		if term.From.After(now) && !isKnown(term.Term) {
+			c.Warnings = append(c.Warnings, fmt.Sprintf("this roster is outdated unless the change at %s was "+
+				"canceled or amended; confirm that before you send a call", global.RFC3339(term.From)))
+		}
+	}
 }
 
 func (c *comparison) addDifference(format string, args ...any) {

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"path/filepath"
+	"testing"
+)
+
+func TestContractCheckWithholdsCalldataFromAnOutdatedRoster(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	for _, change := range []string{"--remove node1 --add a", "--remove node1"} {
+		dir := newOrgDir(t)
+		old := writeRosterText(t, readFile(t, filepath.Join(dir, "roster.txt")))
+		addresses := []string{chain.deploy(dir), chain.deployFirstRelease(dir)}
+		changeOrg(t, dir, change+" --at now")
+		revoke := expect(t, 0, "0x", "", "", "contract", "revoke", dir, "--stolen", "node1", "--keep-prices")
+		for _, address := range addresses {
+			chain.send(address, revoke)
+			args := chain.checkArgs(old, address, "--quorum", "3")
+			if data := expect(t, exitFailure, "", "may be outdated", "", append(args, "--data")...); data != "" {
+				t.Errorf("%s: got calldata %s, want none", change, data)
+			}
+			expect(t, exitFailure, `"calls":[]`, "", "", append(args, "--json")...)
+			chain.send(address, expect(t, exitFailure, "0x", "", "", append(args, "--data", "--trust-roster")...))
+			expect(t, 0, "matches the roster", "", "", args...)
+		}
+	}
+}
+
+func TestContractCheckPrintsCallsForALaggingContract(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	staying, former, newcomer := repeatedAddress(2)+","+repeatedAddress(3)+",", repeatedAddress(4), repeatedAddress(5)
+	file := writeRosterText(t, staying+"\n"+former+" until=2026-01-01\n"+newcomer+" from=2026-01-01\n")
+	for _, source := range []string{file, staying + newcomer} {
+		address := chain.deploy(staying+former, "--quorum", "3", "--network", "acme", "--interval", "1m")
+		args := chain.checkArgs(source, address, "--quorum", "3", "--data")
+		chain.send(address, expect(t, exitFailure, "0x", "at once", "", args...))
+		expect(t, 0, "", "matches the roster", "", args...)
+	}
+}
+
+// A roster from before a change looks the same as one in which the change was canceled.
+func TestContractCheckWarnsBeforeCancelingAChange(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgDir(t)
+	old := writeRosterText(t, readFile(t, filepath.Join(dir, "roster.txt")))
+	address := chain.deploy(dir)
+	changeOrg(t, dir, "--remove node1 --add a --at +2h")
+	chain.send(address, expect(t, 0, "0x", "", "", "contract", "schedule", dir))
+	expect(t, exitFailure, "WARNING: this roster is outdated unless", "", "",
+		chain.checkArgs(old, address, "--quorum", "3")...)
+}
