@@ -41,6 +41,8 @@ func TestContractGuidesWorkEndToEnd(t *testing.T) {
 	o.transferToMultisig()
 	o.changeRoster()
 	o.revoke()
+	guide.next("MAX_AGE=") // TestWrongPriceStaysClearedOnlyAfterMaxAge runs these two
+	guide.next("--wrong-price")
 }
 
 func (o *operator) freeAddress() string { return fmt.Sprint("127.0.0.1:", cluster.FreePort(o.t)) }
@@ -48,16 +50,21 @@ func (o *operator) freeAddress() string { return fmt.Sprint("127.0.0.1:", cluste
 // startNetwork starts a network with short rounds and recorded prices. node4 is the operator's own node.
 func (o *operator) startNetwork() {
 	source := o.freeAddress()
-	api := o.freeAddress()
 	o.start("gossip-price replay-prices --step 1s --addr " + source)
+	o.createNetwork(source)
+	for _, name := range []string{"bootstrap", "node1", "node2", "node3", "node4"} {
+		o.nodes[name] = o.start("sh acme/local.sh " + name)
+	}
+}
+
+// createNetwork creates acme, whose nodes get their prices from the given address.
+func (o *operator) createNetwork(source string) {
+	api := o.freeAddress()
 	o.run(fmt.Sprintf(`gossip-price org new acme
 		printf '%%s\n' GP_FETCHPRICEINTERVAL=2s GP_SETTLEPERIOD=1s GP_FLUSHINTERVAL=1s >>acme/network.env
 		sed -i.old 's/^GP_APIADDR=/[ "$1" = node4 ] || &/' acme/local.sh
 		BOOTSTRAP_PORT=%d GP_PRICEURL=http://%s GP_SOURCES=coinbase GP_APIADDR=%s GP_RELAYNODES=http://%[3]s`,
 		cluster.FreePort(o.t), source, api))
-	for _, name := range []string{"bootstrap", "node1", "node2", "node3", "node4"} {
-		o.nodes[name] = o.start("sh acme/local.sh " + name)
-	}
 }
 
 func (o *operator) deploy() {

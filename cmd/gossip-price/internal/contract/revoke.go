@@ -21,6 +21,7 @@ import (
 type revokeFlags struct {
 	networkFlags
 	stolen     []string
+	wrongPrice bool
 	keepPrices bool
 	json       bool
 }
@@ -36,7 +37,7 @@ type revocation struct {
 func revokeCommand(env *cli.Env) *cobra.Command {
 	var flags revokeFlags
 	c := &cobra.Command{
-		Use:   "revoke DIR|ROSTER --stolen NAMES",
+		Use:   "revoke DIR|ROSTER --stolen NAMES|--wrong-price",
 		Short: "Print the call that revokes stolen keys and clears stored prices",
 		Long: `Print the calldata for revoke, which immediately removes stolen keys from the
 contract for all rounds and clears all stored prices and scheduled changes.
@@ -45,10 +46,15 @@ First stop the nodes that use those keys, and replace them with 'org change'.
 Fewer than a quorum of keys can't forge a price. If you are sure that no more
 were stolen, the call from 'contract check' is enough, and interrupts nothing.
 To remove the keys sooner, pass --keep-prices, which prints a configure call and
-keeps the stored prices. See docs/guides/members.md for the whole procedure.` + networkHelp,
+keeps the stored prices. See docs/guides/members.md for the whole procedure.
+
+If the network signed a wrong price, signing a correct one is usually the better
+fix. Otherwise, stop the pair, wait out maxAge, and pass --wrong-price, which
+needs no stolen key and clears every pair. See docs/guides/contracts.md.` + networkHelp,
 		Example: `  data=$(gossip-price contract revoke acme --stolen node1,node2,node3) &&
     cast send CONTRACT $data --ledger
-  gossip-price contract revoke acme --stolen node1 --keep-prices --json`,
+  gossip-price contract revoke acme --stolen node1 --keep-prices --json
+  gossip-price contract revoke acme --wrong-price`,
 		Args: cli.OneArg,
 		RunE: func(_ *cobra.Command, args []string) error { return revokeKeys(env, &flags, args[0]) },
 	}
@@ -57,7 +63,9 @@ keeps the stored prices. See docs/guides/members.md for the whole procedure.` + 
 	f.StringSliceVar(&flags.stolen, "stolen", nil, "comma-separated `NAMES` or addresses of the stolen keys")
 	f.BoolVar(&flags.keepPrices, "keep-prices", false,
 		"keep stored prices; only if fewer than a quorum of keys were stolen")
+	f.BoolVar(&flags.wrongPrice, "wrong-price", false, "clear the prices of every pair, even if no key was stolen")
 	f.BoolVar(&flags.json, "json", false, "print the calldata and its arguments as JSON")
+	c.MarkFlagsMutuallyExclusive("wrong-price", "keep-prices")
 	return c
 }
 
@@ -70,7 +78,10 @@ func revokeKeys(env *cli.Env, flags *revokeFlags, source string) error {
 	if err := network.requireMaxAge(); err != nil {
 		return err
 	}
-	stolen, err := findStolen(network.Roster, flags.stolen)
+	stolen := []signing.Address{}
+	if !flags.wrongPrice || flags.set.Changed("stolen") {
+		stolen, err = findStolen(network.Roster, flags.stolen)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: --stolen: %w", global.ErrUsage, err)
 	}
@@ -78,17 +89,20 @@ func revokeKeys(env *cli.Env, flags *revokeFlags, source string) error {
 	if err != nil {
 		return err
 	}
+	if flags.wrongPrice {
+		r.adaptToWrongPrice(network.Roster)
+	}
 	if flags.json {
 		return writeJSON(env, r)
 	}
-	return writeData(env, r.explain(network.Roster), r.Data)
+	return writeData(env, r.explain(network.Roster, flags.wrongPrice), r.Data)
 }
 
 // findStolen resolves names or addresses to a sorted list of addresses. Each must be in the roster, so that a
 // typo can't leave a stolen key in the contract.
 func findStolen(members *roster.Roster, names []string) (stolen []signing.Address, err error) {
 	if len(names) == 0 {
-		return nil, errors.New("list the names or addresses of the stolen keys")
+		return nil, errors.New("list the names or addresses of the stolen keys, or pass --wrong-price alone")
 	}
 	for _, name := range names {
 		key, err := findKey(members, input.Trim(name))
@@ -177,14 +191,34 @@ func membersAmong(keys []signing.Address, term roster.Term) []signing.Address {
 	return slices.DeleteFunc(slices.Clone(keys), func(key signing.Address) bool { return !term.Has(key) })
 }
 
-func (r *revocation) explain(members *roster.Roster) *explanation {
+// adaptToWrongPrice delays the call until the wrong price has expired. Its signers stay in the contract, so its
+// report remains valid for the maxAge that the call sets.
+func (r *revocation) adaptToWrongPrice(members *roster.Roster) {
+	if !r.QuorumIsStolen { // a thief who can forge prices leaves no time to wait
+		r.When = fmt.Sprintf("once the pair has been stopped for more than %d s", r.MaxAge)
+		r.Warnings = append(r.Warnings, "if you send the call earlier, anyone can push the wrong price back")
+	}
+	periods := members.Periods()
+	for _, key := range r.Signers {
+		if !periods[len(periods)-1].Has(key) {
+			r.Warnings = append(r.Warnings, fmt.Sprintf(
+				"the call includes %s, which the roster later removes; if that key was stolen, add --stolen", key))
+		}
+	}
+}
+
+func (r *revocation) explain(members *roster.Roster, wrongPrice bool) *explanation {
 	var text explanation
-	if r.Function == "revoke" && !r.QuorumIsStolen {
+	when := "immediately"
+	if wrongPrice && !r.QuorumIsStolen {
+		when = r.When
+		text.linef("Signing a correct price is usually the better fix, because this call clears every pair.")
+	} else if r.Function == "revoke" && !r.QuorumIsStolen {
 		text.linef("These keys do not form a quorum. If no other key was stolen, use 'gossip-price contract check'")
 		text.linef("instead, or add --keep-prices. Otherwise:")
 	}
-	text.linef("Send this %s call immediately. It sets maxAge to %d s and requires %d of these %d signers:",
-		r.Function, r.MaxAge, r.Quorum, len(r.Signers))
+	text.linef("Send this %s call %s. It sets maxAge to %d s and requires %d of these %d signers:",
+		r.Function, when, r.MaxAge, r.Quorum, len(r.Signers))
 	text.writeMembers(members, r.Signers)
 	if r.Function == "revoke" {
 		text.linef("The call clears all stored prices. Consumers get no price until the block after the next push.")
