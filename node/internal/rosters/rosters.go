@@ -1,0 +1,150 @@
+// Package rosters compares the roster of a relay or mirror with the rosters that nodes report.
+package rosters
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/members"
+)
+
+// Summary is the response from /v1/roster. It has hashes instead of addresses, so that a reader can tell that
+// its roster differs, but can't be tempted to take one from the server that it is verifying.
+type Summary struct {
+	Periods []Period `json:"periods"` // the current one, then the scheduled ones; empty for an open network
+}
+
+// Period identifies the members and quorum from a date on.
+type Period struct {
+	From consensus.Time `json:"from,omitzero"`
+	Hash signing.Digest `json:"hash"` // of the quorum and the members
+}
+
+// Summarize hashes the current and scheduled periods of a roster.
+func Summarize(r *roster.Roster, now time.Time) Summary {
+	summary := Summary{Periods: []Period{}}
+	for _, period := range r.PeriodsFrom(now) {
+		data := []byte{byte(period.Quorum)}
+		for _, member := range period.Members {
+			data = append(data, member[:]...)
+		}
+		if !period.Open {
+			summary.Periods = append(summary.Periods, Period{consensus.Time{Time: period.From}, sha256.Sum256(data)})
+		}
+	}
+	return summary
+}
+
+// Node is the part of api.Client that a comparison needs.
+type Node interface {
+	URL() string
+	Get(ctx context.Context, path string, query url.Values, result any) error
+}
+
+// Comparison is the result of comparing a roster with the nodes'. A node that reported no roster is in neither list.
+type Comparison struct {
+	Roster          *roster.Roster // the version that was compared
+	Same, Different []string       // URLs of nodes
+	Check           health.Check
+}
+
+// Compare requests every node's roster and compares it with own. notFound is the error that Get returns for a 404.
+func Compare[N Node](ctx context.Context, nodes []N, own roster.Source, notFound error) Comparison {
+	c := Comparison{Roster: own.Current()}
+	if file, ok := own.(*roster.File); ok && file.Err() != nil {
+		c.Check = health.Check{
+			Name: "roster", State: health.Warning, Detail: file.Err().Error(),
+			Meaning: "The last valid roster is still in use, but a restart would fail with this file.",
+			Remedy:  "Restore a valid roster file.",
+		}
+		return c
+	}
+	when, compared := make([]string, len(nodes)), make([]bool, len(nodes))
+	var requests sync.WaitGroup
+	for i, node := range nodes {
+		requests.Go(func() { when[i], compared[i] = rosterDiffers(ctx, node, c.Roster, notFound) })
+	}
+	requests.Wait()
+	var differences []string
+	for i, node := range nodes {
+		if when[i] != "" {
+			c.Different = append(c.Different, node.URL())
+			differences = append(differences, fmt.Sprintf("%s has a different roster %s", node.URL(), when[i]))
+		} else if compared[i] {
+			c.Same = append(c.Same, node.URL())
+		}
+	}
+	c.Check = newCheck(len(c.Same), differences)
+	return c
+}
+
+func newCheck(matches int, differences []string) health.Check {
+	if len(differences) == 0 {
+		detail := fmt.Sprintf("the roster matches that of %s", global.Plural(matches, "node"))
+		if matches == 0 {
+			detail = "not compared, because no node reported its roster"
+		}
+		return health.Check{Name: "roster", State: health.OK, Detail: detail}
+	}
+	return health.Check{
+		Name: "roster", State: health.Warning, Detail: strings.Join(differences, "; "),
+		Meaning: "If this roster is outdated, valid prices get rejected, and a removed key stays trusted.",
+		Remedy:  "Get the current roster from the network's operators. If you already have it, tell that node's operator.",
+	}
+}
+
+// rosterDiffers says when the node's roster starts to differ from own, or returns "" if no difference is known.
+func rosterDiffers(ctx context.Context, node Node, own *roster.Roster, notFound error) (when string, compared bool) {
+	var theirs Summary
+	if err := node.Get(ctx, "/v1/roster", nil, &theirs); errors.Is(err, notFound) {
+		return nextChangeDiffers(ctx, node, own), false
+	} else if err != nil || len(theirs.Periods) == 0 {
+		return "", false
+	}
+	return theirs.differs(own), true
+}
+
+func (s Summary) differs(own *roster.Roster) string {
+	start := slices.MaxFunc([]time.Time{time.Now(), s.Periods[0].From.Time}, time.Time.Compare) // clocks differ
+	a, b := Summarize(own, start).Periods, s.Periods
+	for len(b) > 1 && !b[1].From.After(start) {
+		b = b[1:]
+	}
+	if len(a) == 0 || a[0].Hash != b[0].Hash {
+		return "now"
+	}
+	for a, b = a[1:], b[1:]; len(a) > 0 && len(b) > 0 && a[0].From.Equal(b[0].From.Time) && a[0].Hash == b[0].Hash; {
+		a, b = a[1:], b[1:]
+	}
+	if rest := slices.Concat(a, b); len(rest) > 0 {
+		first := slices.MinFunc(rest, func(x, y Period) int { return x.From.Compare(y.From.Time) })
+		return "from " + global.RFC3339(first.From.Time)
+	}
+	return ""
+}
+
+// nextChangeDiffers is rosterDiffers for a node of release 294d75b or 2ebcaa2, which reports only its next change.
+func nextChangeDiffers(ctx context.Context, node Node, own *roster.Roster) string {
+	var network struct{ Roster members.RosterStatus }
+	if node.Get(ctx, "/v1/network", nil, &network) != nil || network.Roster.Next == nil {
+		return ""
+	}
+	next := network.Roster.Next
+	term := own.At(next.Round.Time)
+	if term.Quorum == next.Quorum && len(term.Members) == next.Members && !slices.ContainsFunc(next.Leaving, term.Has) {
+		return ""
+	}
+	return "from " + global.RFC3339(next.Round.Time)
+}
