@@ -231,6 +231,7 @@ type status struct {
 	nodeErr     error     // why the last stream ended; cleared when a stream opens
 
 	rosterCheck health.Check
+	evidence    rosterEvidence
 	unpushed    price.Pair // a pair that the nodes sign and the relay should push, but that is not in Pairs
 
 	haltedAt map[price.Pair]time.Time // when the nodes last reported each pair as halted

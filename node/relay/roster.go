@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/rosters"
 )
 
 // openRoster loads the roster file, if one is configured. The contract's owner may need days to remove a key;
@@ -48,15 +49,36 @@ func (r *Relay) watchRoster(ctx context.Context) {
 // compareInterval is the pause between comparisons of the roster with the nodes'.
 const compareInterval = 10 * time.Second
 
+// rosterEvidence is what the last comparison says about whether the relay's roster is current.
+type rosterEvidence struct {
+	rosters.Comparison
+	terms []contracts.Term // the contract's, as read before the comparison began
+	// disputed lists the nodes whose last response differed from this roster, even if they are unreachable now.
+	disputed []string
+}
+
+func (e rosterEvidence) after(c rosters.Comparison, terms []contracts.Term) rosterEvidence {
+	disputed := slices.Clone(c.Different)
+	for _, node := range e.disputed {
+		if c.Roster == e.Roster && !slices.Contains(c.Same, node) && !slices.Contains(disputed, node) {
+			disputed = append(disputed, node)
+		}
+	}
+	slices.Sort(disputed)
+	return rosterEvidence{Comparison: c, terms: terms, disputed: disputed}
+}
+
 // compareRosters updates the "roster" check until ctx is canceled.
 func (r *Relay) compareRosters(ctx context.Context, nodes []*api.Client) {
 	file := r.snapshot().roster
 	for pause := time.Duration(0); file != nil && global.Wait(ctx, pause); pause = compareInterval {
-		check := api.CheckRoster(ctx, nodes, file)
+		terms := r.snapshot().settings.Terms
+		comparison := rosters.Compare(ctx, nodes, file, api.ErrNotFound)
+		check := comparison.Check
 		if check != r.snapshot().rosterCheck && check.State != health.OK {
 			r.Log.Warn("check the roster", "reason", check.Detail, "remedy", check.Remedy)
 		}
-		r.update(func(s *status) { s.rosterCheck = check })
+		r.update(func(s *status) { s.rosterCheck, s.evidence = check, s.evidence.after(comparison, terms) })
 	}
 }
 
@@ -71,13 +93,51 @@ func (r *Relay) rosterChecks() []health.Check {
 	return []health.Check{s.rosterCheck, s.checkContract(round, time.Now())}
 }
 
-// checkContract compares the contract's signers with the roster, both now and at each upcoming change.
+// checkContract warns if the contract differs from the roster. It advises a change only if the roster is known to be
+// current, because a call from an outdated roster could restore a stolen key.
 func (s *status) checkContract(round time.Duration, now time.Time) health.Check {
+	own := s.roster.Current()
+	check := s.compareContract(own, round, now)
+	if doubt := s.rosterDoubt(own, now); doubt != "" && check.State != health.OK {
+		check.Meaning = "Either the contract or this relay's roster is outdated."
+		check.Remedy = "Don't change the contract to match this relay's roster, because " + doubt + ". " +
+			"Get the current roster from the network's operators, and run `gossip-price contract check` with it."
+	}
+	return check
+}
+
+// rosterDoubt says why own may be outdated, or returns "" if the nodes confirm it and nothing contradicts it.
+func (s *status) rosterDoubt(own *roster.Roster, now time.Time) string {
+	e := s.evidence
+	switch {
+	case s.roster.Err() != nil:
+		return "the file can't be reloaded"
+	case e.Roster == own && len(e.disputed) > 0:
+		return "it differs from the roster of " + strings.Join(e.disputed, ", ")
+	case hasUnknownSigners(s.settings, own, now): // the owner may act before the nodes do
+		return "the contract has a set of signers that this roster never had"
+	case e.Roster != own || len(e.Same) == 0 || !slices.EqualFunc(e.terms, s.settings.Terms, isSameTerm):
+		return "no node has confirmed that it is still current"
+	}
+	return ""
+}
+
+// hasUnknownSigners reports whether a current or scheduled term matches no period of the roster. A contract that
+// merely lags has the members of an earlier period.
+func hasUnknownSigners(contract contracts.Settings, own *roster.Roster, now time.Time) bool {
+	return slices.ContainsFunc(contract.Terms, func(term contracts.Term) bool {
+		matches := func(p roster.Period) bool { return slices.Equal(p.Members, term.Members) }
+		return (term.From.After(now) || term.Equal(contract.At(now))) && !slices.ContainsFunc(own.Periods(), matches)
+	})
+}
+
+// compareContract compares the contract's signers with the roster, both now and at each upcoming change.
+func (s *status) compareContract(own *roster.Roster, round time.Duration, now time.Time) health.Check {
 	if s.isV1 {
 		old := v1Settings{Term: s.settings.At(now), maxAge: uint32(s.settings.MaxAge / time.Second)}
-		return old.check(s.roster.Current().PeriodsFrom(now))
+		return old.check(own.PeriodsFrom(now))
 	}
-	plan := s.settings.Plan(contracts.Goal{Roster: s.roster.Current(), Round: round}, now)
+	plan := s.settings.Plan(contracts.Goal{Roster: own, Round: round}, now)
 	if len(plan.Differences) == 0 {
 		return contractMatches()
 	}
@@ -123,6 +183,13 @@ func (s v1Settings) check(periods []roster.Period) health.Check {
 	if i > 0 {
 		when = "from " + global.RFC3339(period.From)
 	}
+	remedy := s.advise(periods[:i], period)
+	for _, key := range period.Without(s.Term) {
+		if periods[0].Has(key) && !periods[len(periods)-1].Has(key) {
+			remedy = fmt.Sprintf("Don't restore %s if it was stolen: the roster removes it too. "+
+				"Run `gossip-price contract check` for details.", key)
+		}
+	}
 	return health.Check{
 		Name:  "contract",
 		State: health.Warning,
@@ -130,7 +197,7 @@ func (s v1Settings) check(periods []roster.Period) health.Check {
 			"%s, the network's quorum is %d; the contract is missing %d of its members and requires %d signatures",
 			when, period.Quorum, len(period.Without(s.Term)), s.Quorum),
 		Meaning: "The contract rejects some or all prices from those rounds.",
-		Remedy:  s.advise(periods[:i], period),
+		Remedy:  remedy,
 	}
 }
 

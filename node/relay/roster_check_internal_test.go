@@ -33,9 +33,11 @@ func TestChecksTrackRosterFileChanges(t *testing.T) {
 
 func TestContractCheckAdvisesScheduleCall(t *testing.T) {
 	t.Parallel()
+	node := newRosterNode(t)
 	with(t, newContract, func(w *world) {
 		date := time.Now().Add(time.Hour)
-		r := w.start(w.withRoster(time.Hour, "3abcd", "3bcde"))
+		node.serve(w, "3abcd", "3bcde")
+		r := w.start(w.withRoster(time.Hour, "3abcd", "3bcde"), node.connect)
 		call := fmt.Sprintf("], 3, %d) before %s", date.Unix(), date.UTC().Format(time.RFC3339))
 		expectContains(w.t, fmt.Sprint(r.Checks()), "contract warning", "must send schedule([0x", call)
 		w.govern("schedule", "3bcde", uint64(date.Unix()))
