@@ -2,10 +2,11 @@ package main
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
-func TestContractCheckWithholdsCalldataFromAnOutdatedRoster(t *testing.T) {
+func TestContractCheckWarnsAboutAnOutdatedRoster(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
 	for _, change := range []string{"--remove node1 --add a", "--remove node1"} {
@@ -17,11 +18,9 @@ func TestContractCheckWithholdsCalldataFromAnOutdatedRoster(t *testing.T) {
 		for _, address := range addresses {
 			chain.send(address, revoke)
 			args := chain.checkArgs(old, address, "--quorum", "3")
-			if data := expect(t, exitFailure, "", "may be outdated", "", append(args, "--data")...); data != "" {
-				t.Errorf("%s: got calldata %s, want none", change, data)
-			}
-			expect(t, exitFailure, `"calls":[]`, "", "", append(args, "--json")...)
-			chain.send(address, expect(t, exitFailure, "0x", "", "", append(args, "--data", "--trust-roster")...))
+			expect(t, exitFailure, "may be outdated", "", "", append(args, "--json")...)
+			// The file could also be current and edited by hand, so scripts must still get the call.
+			chain.send(address, expect(t, exitFailure, "0x", "may be outdated", "", append(args, "--data")...))
 			expect(t, 0, "matches the roster", "", "", args...)
 		}
 	}
@@ -34,9 +33,12 @@ func TestContractCheckPrintsCallsForALaggingContract(t *testing.T) {
 	file := writeRosterText(t, staying+"\n"+former+" until=2026-01-01\n"+newcomer+" from=2026-01-01\n")
 	for _, source := range []string{file, staying + newcomer} {
 		address := chain.deploy(staying+former, "--quorum", "3", "--network", "acme", "--interval", "1m")
-		args := chain.checkArgs(source, address, "--quorum", "3", "--data")
-		chain.send(address, expect(t, exitFailure, "0x", "at once", "", args...))
-		expect(t, 0, "", "matches the roster", "", args...)
+		args := chain.checkArgs(source, address, "--quorum", "3")
+		if report := expect(t, exitFailure, "at once", "", "", args...); strings.Contains(report, "outdated") {
+			t.Errorf("got a warning about a current roster, want none:\n%s", report)
+		}
+		chain.send(address, expect(t, exitFailure, "0x", "at once", "", append(args, "--data")...))
+		expect(t, 0, "matches the roster", "", "", args...)
 	}
 }
 
@@ -49,6 +51,6 @@ func TestContractCheckWarnsBeforeCancelingAChange(t *testing.T) {
 	address := chain.deploy(dir)
 	changeOrg(t, dir, "--remove node1 --add a --at +2h")
 	chain.send(address, expect(t, 0, "0x", "", "", "contract", "schedule", dir))
-	expect(t, exitFailure, "WARNING: this roster is outdated unless", "", "",
+	expect(t, exitFailure, "WARNING: this roster may be outdated", "", "",
 		chain.checkArgs(old, address, "--quorum", "3")...)
 }

@@ -21,11 +21,10 @@ import (
 // unset shell variable, and falling back to the default could check the wrong contract.
 type contractCheckFlags struct {
 	networkFlags
-	contract    string
-	owner       string
-	trustRoster bool
-	data        bool
-	json        bool
+	contract string
+	owner    string
+	data     bool
+	json     bool
 }
 
 // comparison is the result of contract check, as printed by --json. Its slices are never nil.
@@ -56,10 +55,7 @@ func checkCommand(env *cli.Env) *cobra.Command {
 		Long: `Compare a deployed GossipPrice contract with the roster: the network name,
 maxAge, and the members and quorum, both current and scheduled. If they differ,
 print the calls that the owner must send, in order, and when to send each one.
-The exit code is 0 only if there are no differences.
-
-If the contract has a set of signers that the roster file never had, the file
-may be outdated, so no calls are printed unless you pass --trust-roster.` + networkHelp,
+The exit code is 0 only if there are no differences.` + networkHelp,
 		Example: `  gossip-price contract check acme --rpc https://RPC --contract 0x..
   gossip-price contract check roster.txt --network acme --interval 10m --json
 
@@ -77,7 +73,6 @@ may be outdated, so no calls are printed unless you pass --trust-roster.` + netw
 	cli.TextFlag(f, &flags.contract, "contract", "`ADDRESS` of the GossipPrice contract (default GP_RELAYCONTRACT)")
 	rpcFlag(f)
 	cli.TextFlag(f, &flags.owner, "owner", "also check that this `ADDRESS` owns the contract")
-	f.BoolVar(&flags.trustRoster, "trust-roster", false, "print the calls even if the roster looks outdated")
 	f.BoolVar(&flags.data, "data", false,
 		"print only the calldata that is ready to send, one call per line; the report goes to stderr")
 	f.BoolVar(&flags.json, "json", false, "print the contract's settings, differences and calls as JSON")
@@ -107,8 +102,8 @@ func checkContract(ctx context.Context, env *cli.Env, flags *contractCheckFlags,
 		return err
 	}
 	// A list of addresses has no history, so it never explains the signers that it replaces.
-	if _, err := os.Stat(source); err == nil && !flags.trustRoster {
-		result.guardAgainstOutdatedRoster(state, network.Roster, time.Now())
+	if _, err := os.Stat(source); err == nil && len(result.Calls) > 0 {
+		result.warnIfOutdated(state, network.Roster, time.Now())
 	}
 	if err := writeComparison(env, &result, flags); err != nil {
 		return err
@@ -201,27 +196,16 @@ func (c *comparison) compare(
 	return err
 }
 
-// guardAgainstOutdatedRoster drops the calls if the contract's signers match no period of the roster, because the
-// calls could restore a stolen key. A contract that merely lags has the members of an earlier period. Unknown signers
-// in a scheduled change only cause a warning, because that is also what 'org change --cancel' leaves behind.
-func (c *comparison) guardAgainstOutdatedRoster(state contractState, members *roster.Roster, now time.Time) {
-	if len(c.Calls) == 0 {
-		return
-	}
-	isKnown := func(term roster.Term) bool {
-		matches := func(p roster.Period) bool { return slices.Equal(p.Members, term.Members) }
-		return slices.ContainsFunc(members.Periods(), matches)
-	}
-	if !isKnown(state.At(now)) {
-		c.Calls = []printedCall{}
-		c.addDifference("this roster may be outdated, because it never had the contract's set of signers; " +
-			"get the current roster from the network's operators, or pass --trust-roster if this is it")
-		return
-	}
+// warnIfOutdated warns if the contract's current or scheduled signers match no period of the roster. A contract that
+// merely lags has the members of an earlier period. The calls are still printed, because a current roster looks the
+// same after 'org change --cancel', or if a stolen key's line was replaced by hand.
+func (c *comparison) warnIfOutdated(state contractState, members *roster.Roster, now time.Time) {
 	for _, term := range state.Terms {
-		if term.From.After(now) && !isKnown(term.Term) {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("this roster is outdated unless the change at %s was "+
-				"canceled or amended; confirm that before you send a call", global.RFC3339(term.From)))
+		matches := func(p roster.Period) bool { return slices.Equal(p.Members, term.Members) }
+		if (term.From.After(now) || term.Equal(state.At(now))) && !slices.ContainsFunc(members.Periods(), matches) {
+			c.Warnings = append(c.Warnings, "this roster may be outdated, because the contract has a set of signers "+
+				"that it never had; a call could restore a stolen key, so send none until the operators confirm the roster")
+			return
 		}
 	}
 }
