@@ -297,3 +297,42 @@ func TestRemedyWorksWhenNoReplacementFits(t *testing.T) {
 		r.expectWithin(time.Minute, "3000")
 	})
 }
+
+func TestOnlyUserFollowsARisingSuggestion(t *testing.T) {
+	t.Parallel()
+	withFeeMarket(t, gwei, time.Second, func(m *feeMarket) {
+		m.quiet.Store(true)
+		r := m.startWithRPC(func(c *call) rpcResponse {
+			switch c.Method {
+			case "eth_maxPriorityFeePerGas":
+				return result(hexutil.Uint64(m.minTip.Load()))
+			case "eth_gasPrice":
+				return result(hexutil.Uint64(m.head().BaseFee.Int64() + m.minTip.Load()))
+			}
+			return c.pass()
+		})
+		for i, tip := range []int64{gwei / 1000, gwei / 500, gwei / 500} {
+			m.minTip.Store(tip)
+			usd := strconv.Itoa(3000 + 100*i)
+			r.give(m.row(usd))
+			r.expectWithin(45*time.Second, usd)
+		}
+	})
+}
+
+// The first suggestion echoes a tip from before the relay started.
+func TestRaisedTipDoesNotOutlastARestart(t *testing.T) {
+	t.Parallel()
+	withFeeMarket(t, gwei, time.Second, func(m *feeMarket) {
+		m.idleTip.Store(10 * gwei)
+		m.idle.Store(true)
+		m.wait(settle)
+		m.quiet.Store(true)
+		r := m.startWithRPC(on("eth_maxPriorityFeePerGas", m.suggestLastTip))
+		r.give(m.row("3000"))
+		r.expectWithin(time.Minute, "3000")
+		if got := m.lastTip(); got.Int64() > gwei {
+			m.t.Errorf("tip = %s wei, want at most 1 gwei:\n%s", got, r.log)
+		}
+	})
+}

@@ -96,8 +96,12 @@ func scenarios() []scenario {
 			lost: time.Hour, baseline: score{1369, 3604, 0.471},
 		},
 		{
-			name: "Idle, silent minimum tip", chain: idle, length: 20 * time.Minute, pairs: 2,
+			name: "Idle, silent minimum of 1 gwei", chain: idle, length: 20 * time.Minute, pairs: 2,
 			neededTip: gwei, baseline: score{19, 322, 4.53},
+		},
+		{
+			name: "Idle, silent minimum of 3 gwei", chain: idle, length: 35 * time.Minute, pairs: 2,
+			neededTip: 3 * gwei, baseline: score{517, 1552, 8.3},
 		},
 		{
 			name: "Only user, lost 5 min", chain: alone, length: 20 * time.Minute, pairs: 2,

@@ -14,6 +14,8 @@ const (
 	// Without evidence, a tip doubles up to the base fee or the limit divided by this. A minimum tip that the chain
 	// doesn't reveal looks like an outage, so this trades the time to find the one against the cost of the other.
 	guessDivisor = 32
+	// A resumed search doubles up to the limit divided by this at most, which leaves room for replacements.
+	resumeDivisor = 8
 )
 
 // bid is an offer for one nonce. Fees are in wei per gas. A chain without a base fee charges the whole fee cap.
@@ -97,13 +99,13 @@ func (m market) isRaiseDue() bool {
 }
 
 // guess raises next to twice the last tip, within bounds. If the previous transaction needed raises too, the search
-// resumes just below where it ended. Only a raise does that, so an outage doesn't make the following pushes costly.
+// resumes just below where it ended. Only a raise does that, so one push that is mined in time ends the search.
 func (m market) guess(next bid, limit *big.Int) bid {
 	least, most := m.leastTip(limit), larger(m.base, divided(limit, guessDivisor))
 	resumes := m.mined != nil && m.mined.raises > 0
 	if resumes {
 		half := difference(m.mined.tip, divided(m.mined.tip, 2)) // rounded up, so that doubling restores the tip
-		least, most = larger(least, half), larger(most, m.mined.tip)
+		least, most = larger(least, half), larger(most, smaller(m.mined.tip, divided(limit, resumeDivisor)))
 	}
 	next.tip = larger(next.tip, smaller(larger(times(m.last.tip, 2), least), most))
 	if resumes && next.tip.Cmp(m.mined.tip) >= 0 { // resume the pauses too, or each slow push would outbid the last

@@ -4,10 +4,13 @@ import (
 	"math"
 	"math/big"
 	"math/rand/v2"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
 )
 
 func gwei(amount float64) *big.Int { return big.NewInt(int64(math.Round(amount * params.GWei))) }
@@ -95,7 +98,7 @@ func TestOnlyBusyBlocksMakeABidHopeless(t *testing.T) {
 func TestSilentMinimumDelaysOnlyTheFirstPush(t *testing.T) {
 	t.Parallel()
 	m := newMarket(0.01, 0.001, 0, 0)
-	for _, minimum := range []float64{1, 25, 0.1} {
+	for _, minimum := range []float64{1, 7, 0.1} {
 		m.push(withTip(minimum))
 		for range 20 {
 			if waited := m.push(withTip(minimum)); waited > 8*time.Second {
@@ -154,5 +157,32 @@ func TestEveryBidRepeatsOrReplacesTheLastWithinTheLimit(t *testing.T) {
 				mined, last = last, nil
 			}
 		}
+	}
+}
+
+func TestResumedSearchLeavesRoomForReplacements(t *testing.T) {
+	t.Parallel()
+	m := newMarket(5, 0.1, 0, 0)
+	m.push(withTip(64))
+	if m.push(after(time.Minute)); m.mined.tip.Cmp(gwei(16)) > 0 {
+		t.Errorf("tip a minute after a push at the limit = %s gwei, want at most 16", inGwei(m.mined.tip))
+	}
+}
+
+func TestLaggingServerDoesNotEraseTheMinedBid(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "spent")
+	s := New(Options{Ledger: spending.New(func() string { return path })})
+	for _, step := range []struct {
+		last  *bid
+		nonce uint64
+	}{{&bid{tip: gwei(1)}, 1}, {&bid{tip: gwei(0.001)}, 0}, {nil, 1}} {
+		s.lastBid = step.last
+		if _, err := s.SetAccount(t.Context(), Account{Nonce: step.nonce}, time.Now()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := inGwei(s.minedBid.tip); got != "1" {
+		t.Errorf("mined tip = %s gwei, want 1", got)
 	}
 }
