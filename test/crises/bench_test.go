@@ -19,6 +19,10 @@ import (
 // maxLostPercent is the preset's target without an added fault, for the rounds in which the market isn't thin.
 const maxLostPercent = 2
 
+// maxLostPercentIfOftenThin replaces that target if over a third of the rounds are thin. Even three last trades may
+// then be too far apart for a majority. It is set just above FIL's result, to catch regressions.
+const maxLostPercentIfOftenThin = 15
+
 // tunedOn lists the episodes on which the preset must meet the targets of nodeFaults. Its quorum tolerance was chosen
 // on these, so the others show how well that choice holds.
 var tunedOn = []string{"aave-2025-10-10", "atom-2025-10-10", "generated"}
@@ -53,8 +57,10 @@ func compareRecordings(t *testing.T, episodes []episode) {
 		liquid := score{rounds: preset.rounds - preset.thin, lost: preset.lost - preset.lostThin}
 		showsGaps := e.Step <= time.Minute
 		missesTarget := liquid.lostPercent() > maxLostPercent || showsGaps && preset.liquidGap > maxGap
-		isOftenThin := 3*preset.thin > preset.rounds // then even three last trades may be too far apart for a majority
-		if missesTarget && !isOftenThin || preset.outside > 0 {
+		if 3*preset.thin > preset.rounds {
+			missesTarget = liquid.lostPercent() > maxLostPercentIfOftenThin
+		}
+		if missesTarget || preset.outside > 0 {
 			t.Errorf("%s: got %+v with the preset, want no price out of range and, unless the market is thin, "+
 				"at most %d%% lost and gaps up to %s", e.name, preset, maxLostPercent, maxGap)
 		}
