@@ -19,6 +19,7 @@ func TestContractCheckWarnsAboutAnOutdatedRoster(t *testing.T) {
 			chain.send(address, revoke)
 			args := chain.checkArgs(old, address, "--quorum", "3")
 			expect(t, exitFailure, "may be outdated", "", "", append(args, "--json")...)
+			expect(t, exitFailure, "Send only if the operators confirm", "", "", args...)
 			// The file could also be current and edited by hand, so scripts must still get the call.
 			chain.send(address, expect(t, exitFailure, "0x", "may be outdated", "", append(args, "--data")...))
 			expect(t, 0, "matches the roster", "", "", args...)

@@ -10,13 +10,14 @@ import (
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
 )
 
-// logBudget logs how many pushes the daily limit pays for while gas costs GP_RELAYMAXFEE.
+// logBudget logs how many full pushes the daily limit pays for while gas costs GP_RELAYMAXFEE. Both crashes in
+// docs/guides/relay.md used the gas of about 260 full pushes, because with many pairs, most pushes have only some.
 func (r *Relay) logBudget() {
 	const gasPerPush, gasPerSignature, gasPerPrice = 33_300, 4_800, 17_300 // fitted to docs/internals/gas.md
 	quorum := r.snapshot().settings.At(time.Now()).Quorum
 	gas := big.NewInt(int64(gasPerPush + quorum*gasPerSignature + len(r.Pairs)*gasPerPrice))
 	cost := new(big.Int).Mul(gas, new(big.Int).SetUint64(max(r.MaxFee, 1)))
-	r.Log.Info("pushes that GP_RELAYMAXSPEND buys at GP_RELAYMAXFEE; a crash can need 500",
+	r.Log.Info("pushes that GP_RELAYMAXSPEND buys at GP_RELAYMAXFEE if each has every pair; a crash can need 260",
 		"pushes", new(big.Int).Div(r.MaxSpend, cost), "pairs", len(r.Pairs), "gas_per_push", gas)
 }
 
@@ -34,7 +35,7 @@ func (r *Relay) checkBudget() health.Check {
 	}
 	if spent >= limit/2 {
 		check.State = health.Warning
-		check.Meaning = "Once it reaches the limit, this relay pushes nothing until midnight UTC."
+		check.Meaning = "At the limit, this relay pushes nothing until midnight UTC."
 		check.Remedy = "Raise GP_RELAYMAXSPEND, check the relay's balance, and restart the relay."
 	}
 	return check

@@ -20,6 +20,8 @@ func TestWrongPriceStaysClearedOnlyAfterMaxAge(t *testing.T) {
 	_, section, _ := strings.Cut(guide, "## If you signed a wrong price")
 	procedure := openPage(t, section)
 	wait, revoke := procedure.next("MAX_AGE="), procedure.next("--wrong-price")
+	readMaxAge, _, _ := strings.Cut(wait, "sleep")
+	revoke = readMaxAge + revoke
 	latest := strings.Replace(callLatest, "ETH-USD", wrong, 1)
 
 	source := o.freeAddress()

@@ -196,7 +196,8 @@ func membersAmong(keys []signing.Address, term roster.Term) []signing.Address {
 func (r *revocation) adaptToWrongPrice(members *roster.Roster) {
 	if !r.QuorumIsStolen { // a thief who can forge prices leaves no time to wait
 		r.When = fmt.Sprintf("once the pair has been stopped for more than %d s", r.MaxAge)
-		r.Warnings = append(r.Warnings, "if you send the call earlier, anyone can push the wrong price back")
+		r.Warnings = append(r.Warnings,
+			"if you send the call earlier, or raise maxAge soon after, anyone can push the wrong price back")
 	}
 	periods := members.Periods()
 	for _, key := range r.Signers {
