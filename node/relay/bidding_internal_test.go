@@ -320,19 +320,26 @@ func TestOnlyUserFollowsARisingSuggestion(t *testing.T) {
 	})
 }
 
-// The first suggestion echoes a tip from before the relay started.
-func TestRaisedTipDoesNotOutlastARestart(t *testing.T) {
+// Geth's suggestion averages many blocks, so it can keep echoing a tip from before the relay started.
+func TestOnlyUserIgnoresALastingEcho(t *testing.T) {
 	t.Parallel()
 	withFeeMarket(t, gwei, time.Second, func(m *feeMarket) {
-		m.idleTip.Store(10 * gwei)
-		m.idle.Store(true)
-		m.wait(settle)
 		m.quiet.Store(true)
-		r := m.startWithRPC(on("eth_maxPriorityFeePerGas", m.suggestLastTip))
+		r := m.startWithRPC(func(c *call) rpcResponse {
+			switch c.Method {
+			case "eth_maxPriorityFeePerGas":
+				return result(hexutil.Uint64(10 * gwei))
+			case "eth_gasPrice":
+				return result(hexutil.Uint64(11 * gwei))
+			}
+			return c.pass()
+		})
 		r.give(m.row("3000"))
 		r.expectWithin(time.Minute, "3000")
-		if got := m.lastTip(); got.Int64() > gwei {
-			m.t.Errorf("tip = %s wei, want at most 1 gwei:\n%s", got, r.log)
+		for _, tx := range r.rpc.sent()[1:] {
+			if tx.GasTipCap().Int64() > gwei {
+				m.t.Errorf("nonce %d: tip = %s wei, want at most 1 gwei", tx.Nonce(), tx.GasTipCap())
+			}
 		}
 	})
 }

@@ -60,14 +60,14 @@ type score struct {
 }
 
 func scenarios() []scenario {
-	const twoSeconds, budget = 2 * time.Second, 3 * params.Ether
+	const fastBlock, budget = 2 * time.Second, 3 * params.Ether
 	ethereum := chainModel{blockTime: ethereumBlock, baseFee: 5 * gwei, tip: gwei / 10, maxFee: 300 * gwei, maxSpend: budget}
-	base := chainModel{blockTime: twoSeconds, baseFee: gwei / 100, tip: gwei / 1000, maxFee: 300 * gwei, maxSpend: budget}
+	base := chainModel{blockTime: fastBlock, baseFee: gwei / 100, tip: gwei / 1000, maxFee: 300 * gwei, maxSpend: budget}
 	polygon := chainModel{
-		blockTime: twoSeconds, baseFee: 1000, tip: 30 * gwei, poolFloor: 25 * gwei, maxFee: 2000 * gwei, maxSpend: budget,
+		blockTime: fastBlock, baseFee: 1000, tip: 30 * gwei, poolFloor: 25 * gwei, maxFee: 2000 * gwei, maxSpend: budget,
 	}
 	idle := chainModel{
-		blockTime: twoSeconds, baseFee: 1000, tip: gwei / 1000, idle: true, maxFee: 50 * gwei, maxSpend: params.Ether / 20,
+		blockTime: fastBlock, baseFee: 1000, tip: gwei / 1000, idle: true, maxFee: 50 * gwei, maxSpend: params.Ether / 20,
 	}
 	lowLimit, alone := idle, idle
 	lowLimit.maxFee = gwei

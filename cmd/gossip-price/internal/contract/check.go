@@ -204,7 +204,7 @@ func (c *comparison) warnIfOutdated(state contractState, members *roster.Roster,
 		matches := func(p roster.Period) bool { return slices.Equal(p.Members, term.Members) }
 		if (term.From.After(now) || term.Equal(state.At(now))) && !slices.ContainsFunc(members.Periods(), matches) {
 			c.Warnings = append(c.Warnings, "this roster may be outdated, because the contract has a set of signers "+
-				"that it never had; a call could restore a stolen key")
+				"that it never had; a call could restore a stolen key, so send none until the operators confirm the roster")
 			for i := range c.Calls {
 				c.Calls[i].condition = "only if the operators confirm this roster, and then "
 			}

@@ -15,13 +15,13 @@ const (
 	// doesn't reveal looks like an outage, so this trades the time to find the one against the cost of the other.
 	guessDivisor = 32
 	// A resumed search doubles up to the limit divided by this at most, which leaves room for replacements.
-	resumeDivisor = 8
+	resumeDivisor = 3
 )
 
 // bid is an offer for one nonce. Fees are in wei per gas. A chain without a base fee charges the whole fee cap.
 type bid struct {
 	tip, feeCap *big.Int
-	raises      int // how often it was raised after waiting in vain
+	raises      int // how often it was raised
 	raisedAt    time.Time
 	tooLow      bool // the RPC rejected it for its fees
 }
@@ -78,7 +78,7 @@ func (m market) nextBid(limit *big.Int) bid {
 	switch {
 	case m.last.tooLow:
 		next.tip = larger(next.tip, times(m.last.tip, 4), m.leastTip(limit))
-		next.raises = m.last.raises
+		next.raises = max(m.last.raises, 1) // rejections don't lengthen the pauses
 	case !m.isRaiseDue(): // repeat it, in case it was lost
 		next = *m.last
 		next.tip, next.feeCap = smaller(next.tip, limit), smaller(next.feeCap, limit)

@@ -98,7 +98,7 @@ func TestOnlyBusyBlocksMakeABidHopeless(t *testing.T) {
 func TestSilentMinimumDelaysOnlyTheFirstPush(t *testing.T) {
 	t.Parallel()
 	m := newMarket(0.01, 0.001, 0, 0)
-	for _, minimum := range []float64{1, 7, 0.1} {
+	for _, minimum := range []float64{1, 20, 0.1} {
 		m.push(withTip(minimum))
 		for range 20 {
 			if waited := m.push(withTip(minimum)); waited > 8*time.Second {
@@ -164,8 +164,8 @@ func TestResumedSearchLeavesRoomForReplacements(t *testing.T) {
 	t.Parallel()
 	m := newMarket(5, 0.1, 0, 0)
 	m.push(withTip(64))
-	if m.push(after(time.Minute)); m.mined.tip.Cmp(gwei(16)) > 0 {
-		t.Errorf("tip a minute after a push at the limit = %s gwei, want at most 16", inGwei(m.mined.tip))
+	if m.push(after(time.Minute)); m.mined.tip.Cmp(gwei(40)) > 0 {
+		t.Errorf("tip a minute after a push at the limit = %s gwei, want at most 40", inGwei(m.mined.tip))
 	}
 }
 
@@ -184,5 +184,16 @@ func TestLaggingServerDoesNotEraseTheMinedBid(t *testing.T) {
 	}
 	if got := inGwei(s.minedBid.tip); got != "1" {
 		t.Errorf("mined tip = %s gwei, want 1", got)
+	}
+}
+
+// After a restart, the relay outbids its own pending transaction.
+func TestSearchResumesFromATipThatRejectionsFound(t *testing.T) {
+	t.Parallel()
+	m := newMarket(0.01, 0.001, 0, 0)
+	m.last = &bid{tip: gwei(0.25), feeCap: gwei(0.3), tooLow: true}
+	m.push(withTip(1))
+	if waited := m.push(withTip(1)); waited > 8*time.Second {
+		t.Errorf("the next push took %s, want at most two raises", waited)
 	}
 }
