@@ -27,8 +27,8 @@ func TestWrongPriceStaysClearedOnlyAfterMaxAge(t *testing.T) {
 	source := o.freeAddress()
 	o.start("gossip-price replay-prices --step 1h --also " + wrong + " --addr " + source)
 	o.createNetwork(source)
-	o.start("sh acme/local.sh bootstrap")
 	o.restartNodes(both)
+	o.start("sh acme/local.sh bootstrap") // only now, because restartNodes briefly removes network.env
 	o.deploy()
 	payer := o.find(`0x\w{40}`, o.run("mkdir -p .gossip-price; gossip-price keygen --out .gossip-price/relay.key"))
 	o.run("cast rpc anvil_setBalance " + payer + " 0xffffffffffffffff")
