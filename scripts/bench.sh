@@ -36,7 +36,7 @@
 # The methods behind the figures in docs/internals/benchmarks.md, which need an idle machine:
 #
 # crises  The faults are added to the hour in which a recording's exchanges differ most, or to 48 hours if it is
-#         hourly. The published run took an hour of CPU time. Times must be evenly spaced, in RFC 3339.
+#         hourly. The published tables take two hours of CPU time. Times must be evenly spaced, in RFC 3339.
 #         Three or four recorded exchanges stand in for the first configured sources. Only the generated crash has
 #         all seven, and USDT conversion. A last trade is held for up to ten minutes. October 2025 includes a futures
 #         contract and a thin book, and one USDC column is derived from BTC prices. A sample that lasts a round or
