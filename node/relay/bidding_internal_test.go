@@ -298,21 +298,27 @@ func TestRemedyWorksWhenNoReplacementFits(t *testing.T) {
 	})
 }
 
+// suggesting returns an RPC that suggests a fixed tip.
+func (m *feeMarket) suggesting(tip int64) rpcHandler {
+	return func(c *call) rpcResponse {
+		switch c.Method {
+		case "eth_maxPriorityFeePerGas":
+			return result(hexutil.Uint64(tip))
+		case "eth_gasPrice":
+			return result(hexutil.Uint64(m.head().BaseFee.Int64() + tip))
+		}
+		return c.pass()
+	}
+}
+
 func TestOnlyUserFollowsARisingSuggestion(t *testing.T) {
 	t.Parallel()
 	withFeeMarket(t, gwei, time.Second, func(m *feeMarket) {
 		m.quiet.Store(true)
-		r := m.startWithRPC(func(c *call) rpcResponse {
-			switch c.Method {
-			case "eth_maxPriorityFeePerGas":
-				return result(hexutil.Uint64(m.minTip.Load()))
-			case "eth_gasPrice":
-				return result(hexutil.Uint64(m.head().BaseFee.Int64() + m.minTip.Load()))
-			}
-			return c.pass()
-		})
+		r := m.start()
 		for i, tip := range []int64{gwei / 1000, gwei / 500, gwei / 500} {
 			m.minTip.Store(tip)
+			r.rpc.set(m.suggesting(tip))
 			usd := strconv.Itoa(3000 + 100*i)
 			r.give(m.row(usd))
 			r.expectWithin(45*time.Second, usd)
@@ -325,15 +331,7 @@ func TestOnlyUserIgnoresALastingEcho(t *testing.T) {
 	t.Parallel()
 	withFeeMarket(t, gwei, time.Second, func(m *feeMarket) {
 		m.quiet.Store(true)
-		r := m.startWithRPC(func(c *call) rpcResponse {
-			switch c.Method {
-			case "eth_maxPriorityFeePerGas":
-				return result(hexutil.Uint64(10 * gwei))
-			case "eth_gasPrice":
-				return result(hexutil.Uint64(11 * gwei))
-			}
-			return c.pass()
-		})
+		r := m.startWithRPC(m.suggesting(10 * gwei))
 		r.give(m.row("3000"))
 		r.expectWithin(time.Minute, "3000")
 		for _, tx := range r.rpc.sent()[1:] {

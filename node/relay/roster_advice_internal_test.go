@@ -63,7 +63,7 @@ func (n *rosterNode) serve(w *world, terms ...string) {
 // withRosterNodes runs a test with the current and the v1 contract, and two nodes that are initially down.
 func withRosterNodes(t *testing.T, test func(w *world, first, second *rosterNode)) {
 	t.Helper()
-	for name, file := range map[string]string{"new": newContract, "first release": firstRelease} {
+	for name, file := range map[string]string{"current": newContract, "v1": firstRelease} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			first, second := newRosterNode(t), newRosterNode(t)
