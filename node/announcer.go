@@ -52,13 +52,19 @@ func newAnnouncer(self identity, m memory, emit func(Event)) *announcer {
 	return &announcer{identity: self, memory: m, emit: emit}
 }
 
+// announceSourceState passes the result of a fetch to the health checks, and returns it.
+func (a *announcer) announceSourceState(f fetchResult) health.Source {
+	result := health.SourceOf(&a.policy, a.now(), f.pairs, f.responses, f.err)
+	a.lastFetch.recordFetch(f, result)
+	a.lastFetch.recordQuotes(f.quotes)
+	return result
+}
+
 // announceObserved records the result of a price fetch.
 func (a *announcer) announceObserved(f fetchResult) {
 	before := len(a.history.Halts())
 	a.history.Fetched(f.attempt, f.responses)
-	result := health.SourceOf(&a.policy, a.now(), f.pairs, f.responses, f.err)
-	a.lastFetch.recordFetch(f, result)
-	a.lastFetch.recordQuotes(f.quotes)
+	result := a.announceSourceState(f)
 
 	var halted []price.Pair
 	for _, halt := range a.history.Halts() {

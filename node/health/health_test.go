@@ -112,6 +112,7 @@ func faults() []fault {
 		{"price", failing, "no price for BTC-USD, ETH-USD: status 500", func(s *health.Snapshot) {
 			s.Source = health.Source{Fetched: now(), Missing: s.Policy.Pairs, Err: errors.New("status 500")}
 		}},
+		{"price", failing, "waiting for the first fetch", func(s *health.Snapshot) { s.Source = health.Source{} }},
 		{"price", failing, "no prices fetched yet: no such host", func(s *health.Snapshot) {
 			s.Source = health.Source{Err: errors.New("no such host")}
 		}},
@@ -288,7 +289,6 @@ func TestHarmlessConditionsPassAllChecks(t *testing.T) {
 		"upgrade in progress":           problem(members.Version, 59*time.Minute, 1),
 		"own clock listed as a problem": problem(members.WrongClock, 0, 0),
 		"too few rounds to judge":       func(s *health.Snapshot) { s.Own.Rounds, s.Own.Missing = 2, 2 },
-		"before the first fetch":        func(s *health.Snapshot) { s.Source = health.Source{} },
 		"one peer":                      func(s *health.Snapshot) { s.Peers = 1 },
 		"a non-member without a source": func(s *health.Snapshot) { s.Self, s.Source = member(9), health.Source{} },
 		"large quorum and extra peers":  func(s *health.Snapshot) { s.Policy.Quorum, s.Peers = 4, 6 },

@@ -265,6 +265,9 @@ func checkPrice(s *Snapshot) result {
 		return ok("this node is not a member, so it needs no price source")
 	case source.Fetched.IsZero() && source.Err != nil:
 		return failing("no prices fetched yet: %s", source.Err).withRemedy(checkAccess("the source"))
+	case source.Fetched.IsZero() && s.term().Has(s.Self):
+		return failing("waiting for the first fetch").withAdvice(
+			"A member is ready only once it has shown that it can get prices.", "Wait a few seconds.")
 	case source.Fetched.IsZero():
 		return ok("waiting for the first fetch")
 	case len(source.Missing) == 0 && len(overruled) > 0:
