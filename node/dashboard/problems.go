@@ -53,47 +53,14 @@ func newChecks(list []health.Check, recorded bool, now time.Time) checks {
 	case len(warnings) > 0:
 		summary.State, summary.Headline = health.Warning, "Degraded"
 	}
-	summary.Problems = groupByCause(slices.Concat(failing, warnings))
+	for _, group := range health.GroupByCause(slices.Concat(failing, warnings)) {
+		p := problem{Check: group[0], Worst: health.Warning, Consequences: group[1:]}
+		if slices.ContainsFunc(group, func(c health.Check) bool { return c.State == health.Failing }) {
+			p.Worst = health.Failing
+		}
+		summary.Problems = append(summary.Problems, p)
+	}
 	return summary
-}
-
-// groupByCause returns one problem per root cause. faults must have the worst checks first.
-func groupByCause(faults []health.Check) (problems []problem) {
-	for _, c := range faults {
-		root := rootCause(c, faults)
-		i := slices.IndexFunc(problems, func(p problem) bool { return p.Name == root.Name })
-		if i < 0 {
-			i, problems = len(problems), append(problems, problem{Check: root, Worst: c.State})
-		}
-		if c.Name != root.Name {
-			problems[i].Consequences = append(problems[i].Consequences, c)
-		}
-	}
-	return problems
-}
-
-// rootCause follows likelyCauses through the faults, and returns c if none of them explains it.
-func rootCause(c health.Check, faults []health.Check) health.Check {
-	for _, name := range likelyCauses(c.Name) {
-		if i := slices.IndexFunc(faults, func(cause health.Check) bool { return cause.Name == name }); i >= 0 {
-			return rootCause(faults[i], faults)
-		}
-	}
-	return c
-}
-
-// likelyCauses returns the checks that can explain a check, the most direct first. They must form no cycle. A fault
-// may only coincide with its likely cause, so the page shows each consequence with its own finding and remedy.
-func likelyCauses(check string) []string {
-	return map[string][]string{
-		"peers":           {"membership"},
-		"members_heard":   {"peers"},
-		"quorum_possible": {"peers", "members_heard"},
-		"quorum_reached":  {"quorum_possible", "signer", "price", "own_prices", "safety_margin"},
-		"own_prices":      {"settings_agree"},
-		"price":           {"sources"},
-		"backlog":         {"store", "outbox", "roster"},
-	}[check]
 }
 
 // reportsLostQuorum reports whether a check says that prices have no quorum.

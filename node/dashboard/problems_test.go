@@ -85,7 +85,7 @@ func TestConsequencesAreListedUnderTheirCause(t *testing.T) {
 		"not a member": {
 			twoOffline(t),
 			[]health.Check{fails("peers", "no peers are connected"), warns("membership", "this node is not a member")},
-			[]string{"failing membership quorum_possible quorum_reached peers members_heard"},
+			[]string{"failing membership peers quorum_possible quorum_reached members_heard"},
 			false,
 		},
 		"database down": {healthy(t, 4, 1), database, []string{"failing store backlog"}, true},
@@ -103,7 +103,7 @@ func TestConsequencesAreListedUnderTheirCause(t *testing.T) {
 		"sources down": {
 			withoutQuorum(t, "", "", "", ""),
 			[]health.Check{stalled, noPrice, failingSource},
-			[]string{"warning sources quorum_reached price"},
+			[]string{"warning sources price quorum_reached"},
 			false,
 		},
 		"the checks haven't noticed yet": {withoutQuorum(t, "100", "100", "105", "105"), nil, nil, true},

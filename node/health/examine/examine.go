@@ -214,8 +214,11 @@ func (e *examination) checkKey(context.Context) []health.Check {
 // except those that doctor has already found by itself.
 func (e *examination) checkRunningNode(found []health.Check) []health.Check {
 	var failing, warnings []string
-	for _, c := range e.running {
+	for _, c := range slices.Concat(health.GroupByCause(e.running)...) {
 		isKnown := slices.ContainsFunc(found, func(f health.Check) bool { return f.Name == c.Name && f.State != health.OK })
+		if isKnown { // a source's errors can fill the screen
+			c.Detail, _, _ = strings.Cut(c.Detail, ": ")
+		}
 		if c.State == health.Failing {
 			failing = append(failing, c.Name+": "+c.Detail)
 		} else if c.State == health.Warning && !isKnown {

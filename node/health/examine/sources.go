@@ -31,22 +31,18 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	err := market.Fetch(ctx, e.cfg.Pairs, func(q price.Quote) { quotes = append(quotes, q) })
 	snapshot := health.Snapshot{Source: health.SourceOf(&policy, e.now(), e.cfg.Pairs, quotes, err)}
 	check := health.Judge("price", snapshot)
+	var culprit price.Pair
 	if missing := snapshot.Source.Missing; len(missing) > 0 {
+		culprit = missing[0]
 		check.Detail = "no price for " + health.Named(missing, ", ")
 		check.Remedy = cmp.Or(suggest(ctx, market, quotes), check.Remedy)
 	} else if i := slices.IndexFunc(quotes, func(q price.Quote) bool { return errors.Is(q.Err, price.ErrHalted) }); i >= 0 {
+		culprit = quotes[i].Pair
 		// A typo in halt_if looks the same as a closed market, and only the operator can tell them apart.
 		check = withAdvice(warned("price", "%s is halted, so its price wasn't checked", quotes[i].Pair),
 			"A halted pair gets no price, and raises no alert.", "If the market is open, correct halt_if in GP_FEEDS.")[0]
 	}
-	for _, q := range history.WithLegs(quotes) {
-		outcome := "has no price"
-		if !q.Price.IsZero() {
-			outcome = "is " + q.Price.String()
-		}
-		responses := history.SourcesOf(q, e.cfg.MaxDeviation).Join("\n  ")
-		check.Detail += fmt.Sprintf("\n%s %s\n  %s", q.Pair, outcome, responses)
-	}
+	check.Detail += e.listResponses(quotes, culprit)
 	warnings := e.adviseBounds(quotes)
 	snapshot.Sources = soleSources(quotes)
 	snapshot.Thin = slices.DeleteFunc(slices.Clone(history.WithLegs(quotes)), func(q price.Quote) bool { return !q.Thin })
@@ -58,6 +54,26 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 		warnings = []health.Check{few}
 	}
 	return append([]health.Check{check, health.Judge("live_prices", snapshot)}, warnings...)
+}
+
+// listResponses returns lines with each source's response for each pair. If a pair is the culprit of a problem, it comes
+// first, and the others follow in a paragraph of their own.
+func (e *examination) listResponses(quotes []price.Quote, culprit price.Pair) string {
+	var first, others strings.Builder
+	for _, q := range history.WithLegs(quotes) {
+		list, outcome := &others, "has no price"
+		if q.Pair == culprit {
+			list = &first
+		}
+		if !q.Price.IsZero() {
+			outcome = "is " + q.Price.String()
+		}
+		fmt.Fprintf(list, "\n%s %s\n  %s", q.Pair, outcome, history.SourcesOf(q, e.cfg.MaxDeviation).Join("\n  "))
+	}
+	if culprit != "" && others.Len() > 0 {
+		first.WriteByte('\n')
+	}
+	return first.String() + others.String()
 }
 
 // adviseBounds warns about the pairs and legs that have a single source and no bounds. Only a feeds file can

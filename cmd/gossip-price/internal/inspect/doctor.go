@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,7 +28,7 @@ func DoctorCommand(env *cli.Env) *cobra.Command {
 		Long: `Check a node's settings, key, ports, clock, price sources, bootstrap nodes and
 database, and suggest a fix for each problem. You can run doctor before the
 first start or while the node is running. Checks that cannot run yet are
-reported as skipped.
+reported as skipped. The output ends with whatever needs attention.
 
 Exits with code 1 if any check is failing. Warnings don't affect the exit code.`,
 		Example: `  gossip-price doctor
@@ -61,7 +62,7 @@ Exits with code 1 if any check is failing. Warnings don't affect the exit code.`
 	return c
 }
 
-// writeChecks writes each check as JSON, or as a line of text followed by its remedy.
+// writeChecks writes each check as JSON or as text.
 func writeChecks(out io.Writer, checks []health.Check, asJSON bool) error {
 	if asJSON {
 		for i := range checks {
@@ -71,25 +72,45 @@ func writeChecks(out io.Writer, checks []health.Check, asJSON bool) error {
 		}
 		return nil
 	}
+	_, err := io.WriteString(out, formatChecks(checks))
+	return err
+}
+
+// formatChecks ends with the problems, so that they stay on the screen. If a problem's detail has a second paragraph,
+// that is background, and is listed with the checks that passed.
+func formatChecks(checks []health.Check) string {
 	const skipped health.State = "skipped" // display only: in JSON, these checks are ok
 	var b strings.Builder
-	indent := strings.NewReplacer("\n", fmt.Sprintf("\n%-28s", ""))
-	counts := map[health.State]int{}
-	for i := range checks {
-		c := &checks[i]
-		state := c.State
-		detail, isSkipped := strings.CutPrefix(c.Detail, examine.NotTried)
-		if isSkipped {
-			state = skipped
+	writeRow := func(state health.State, name, text string) {
+		if text != "" {
+			fmt.Fprintf(&b, "%-8s %-18s %s\n", state, name, strings.ReplaceAll(text, "\n", fmt.Sprintf("\n%-28s", "")))
 		}
-		counts[state]++
-		fmt.Fprintf(&b, "%-8s %-18s %s\n", state, c.Name, indent.Replace(detail))
-		if c.Remedy != "" {
-			fmt.Fprintf(&b, "%-27s %s\n", "", indent.Replace(c.Remedy))
+	}
+	counts := map[health.State]int{}
+	for _, c := range checks {
+		if c.State != health.OK {
+			_, background, _ := strings.Cut(c.Detail, "\n\n")
+			writeRow("", c.Name, background)
+		} else if reason, isSkipped := strings.CutPrefix(c.Detail, examine.NotTried); isSkipped {
+			c.State = skipped
+			writeRow(skipped, c.Name, reason)
+		} else {
+			writeRow(health.OK, c.Name, c.Detail)
+		}
+		counts[c.State]++
+	}
+	groups := health.GroupByCause(checks)
+	if len(groups) > 0 && b.Len() > 0 {
+		b.WriteString("\nNeeds attention:\n")
+	}
+	for _, group := range slices.Backward(groups) { // the worst last
+		for _, c := range group {
+			finding, _, _ := strings.Cut(c.Detail, "\n\n")
+			writeRow(c.State, c.Name, finding)
+			writeRow("", "", c.Remedy)
 		}
 	}
 	fmt.Fprintf(&b, "\n%d ok, %s, %d failing, %d skipped\n",
 		counts[health.OK], global.Plural(counts[health.Warning], "warning"), counts[health.Failing], counts[skipped])
-	_, err := io.WriteString(out, b.String())
-	return err
+	return b.String()
 }

@@ -189,21 +189,18 @@ func (s *status) isMirror() bool {
 	return s.Network != nil && s.Network.Self == signing.Address{} && len(s.Network.Members) == 0
 }
 
-// writeHealth lists the checks that are not ok, each with its remedy.
+// writeHealth lists the checks that are not ok, each with its remedy, and causes before their consequences.
 func (s *status) writeHealth(b *strings.Builder) {
-	healthy := true
-	for i := range s.Checks {
-		if c := &s.Checks[i]; c.State != health.OK {
-			healthy = false
-			fmt.Fprintf(b, "\n%s %s: %s\n", strings.ToUpper(string(c.State)), c.Name, c.Detail)
-			if advice := cmp.Or(c.Remedy, c.Meaning); advice != "" {
-				fmt.Fprintf(b, "  %s\n", advice)
-			}
+	problems := slices.Concat(health.GroupByCause(s.Checks)...)
+	for _, c := range problems {
+		fmt.Fprintf(b, "\n%s %s: %s\n", strings.ToUpper(string(c.State)), c.Name, c.Detail)
+		if advice := cmp.Or(c.Remedy, c.Meaning); advice != "" {
+			fmt.Fprintf(b, "  %s\n", advice)
 		}
 	}
 	checks := global.Plural(len(s.Checks), "check")
 	switch {
-	case !healthy:
+	case len(problems) > 0:
 	case s.Network != nil && s.Network.Margin != nil && s.Network.Margin.Excluded > 0: // checks wait for it to persist
 		fmt.Fprintf(b, "\nDegraded: %s ok so far, but see the safety margin below\n", checks)
 	default:
