@@ -64,7 +64,7 @@ func (b *Bootstrap) describe() []string {
 // Run runs the bootstrap node until ctx is canceled, then closes it.
 func (b *Bootstrap) Run(ctx context.Context) error {
 	var running sync.WaitGroup
-	running.Go(func() { b.monitor.Run(ctx) })
+	running.Go(func() { b.monitor.Run(ctx, func([]health.Check) {}) })
 	running.Go(func() { b.watchRoster(ctx, b.link.network.Search) })
 	err := b.link.network.Run(ctx)
 	running.Wait()

@@ -38,8 +38,14 @@ func TestNodeStopsAttestingWhileDiskHangs(t *testing.T) { //nolint:paralleltest 
 		if failing := fmt.Sprint(stuck.Ready()); !strings.Contains(failing, "disk I/O is stalled") {
 			t.Errorf("failing checks = %s, want one about stalled disk I/O", failing)
 		}
+		if got := other.Network().Margin; got.Failures != 0 || !strings.Contains(got.Text, "journal check") {
+			t.Errorf("another node has the margin %+v, want 0 because of the journal check", got)
+		}
 		free()
 		pass(time.Minute)
+		if got := other.Network().Margin; got.Failures != 1 {
+			t.Errorf("margin after the disk recovered: %+v, want 1", got)
+		}
 		wantCertificates(t, stuck, 7)
 		if failing := stuck.Ready(); len(failing) > 0 {
 			t.Errorf("failing checks after the disk recovered: %v, want none", failing)

@@ -3,7 +3,9 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -26,7 +28,9 @@ type heartbeater struct {
 	link     *link
 	writer   *writer.Writer
 	exchange *statusExchange
-	wake     chan struct{} // capacity 1; triggers an immediate heartbeat after a roster change
+	wake     chan struct{} // capacity 1; triggers an immediate heartbeat
+	// blockedBy holds the name of a failing check that keeps this node from signing, or "".
+	blockedBy atomic.Value
 
 	retry <-chan time.Time // fires when a failed direct delivery is due for another attempt
 }
@@ -82,6 +86,24 @@ func sharedSettings(cfg config.Config) map[string]string {
 		settings["GP_SHAREDFEEDS"] = "version " + cfg.Feeds.Version
 	}
 	return settings
+}
+
+// signingChecks are the checks that fail because of the node's own inability to sign. The other members would learn of
+// that only in the next round, or not until they needed its signature.
+var signingChecks = []string{"signer", "clock", "price", "journal"}
+
+// noteFailing takes the node's failing checks. It tells the other members at once if that changes whether it can sign.
+func (h *heartbeater) noteFailing(failing []health.Check) {
+	name := ""
+	for _, check := range failing {
+		if slices.Contains(signingChecks, check.Name) {
+			name = check.Name
+			break
+		}
+	}
+	if before := h.blockedBy.Swap(name); before != nil && before != name {
+		global.Notify(h.wake)
+	}
 }
 
 // Run sends status heartbeats until ctx is canceled.
@@ -147,6 +169,7 @@ func (h *heartbeater) resend(ctx context.Context) {
 func (h *heartbeater) sign() []byte {
 	writing := h.writer.State()
 	rounds, received := h.history.Received()
+	blockedBy, _ := h.blockedBy.Load().(string)
 	signed, err := h.members.Heartbeat(h.now(), h.key, &members.Own{
 		Started:      h.started,
 		Version:      h.version,
@@ -158,6 +181,7 @@ func (h *heartbeater) sign() []byte {
 		StoredUntil:  writing.Backlog.Stored,
 		Waiting:      writing.Backlog.Waiting,
 		WaitingSince: writing.Backlog.Since,
+		BlockedBy:    blockedBy,
 	})
 	if err != nil {
 		h.log.Error("failed to create status heartbeat", "err", err)

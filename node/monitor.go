@@ -73,12 +73,15 @@ func (m *monitor) startChecks(complete func(*health.Snapshot), registerer promet
 }
 
 // Run evaluates the checks periodically until ctx is canceled, even if there are no requests, and logs what changes.
-func (m *monitor) Run(ctx context.Context) {
+// It passes the failing checks to report each time.
+func (m *monitor) Run(ctx context.Context, report func(failing []health.Check)) {
 	m.disk.start(ctx)
 	readiness, problems := readinessLog{log: m.log, lastReady: time.Now()}, problemLog{log: m.log}
 	var problemsDue time.Time // once per status interval, so that a flapping problem can't flood the log
 	for global.Wait(ctx, global.UntilTick(health.Period)) {
-		readiness.logChanges(m.board.Ready())
+		failing := m.board.Ready()
+		report(failing)
+		readiness.logChanges(failing)
 		if time.Now().After(problemsDue) {
 			problems.logChanges(m.survey(health.Period).network.Problems)
 			problemsDue = time.Now().Add(m.members.Interval() - health.Period/2)

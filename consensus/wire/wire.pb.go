@@ -10,11 +10,12 @@
 package wire
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -325,6 +326,7 @@ type Status struct {
 	Stored        uint64                 `protobuf:"varint,10,opt,name=stored,proto3" json:"stored,omitempty"`                                                                             // the node has seen all its prices stored up to this round, Unix seconds
 	Protocols     []uint32               `protobuf:"varint,11,rep,packed,name=protocols,proto3" json:"protocols,omitempty"`                                                                // supported protocol versions; empty means only version 2
 	Roster        *RosterSummary         `protobuf:"bytes,12,opt,name=roster,proto3" json:"roster,omitempty"`                                                                              // set only if GP_SIGNERS names a file
+	BlockedBy     string                 `protobuf:"bytes,13,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`                                                       // the name of a failing health check that keeps the node from signing
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -441,6 +443,13 @@ func (x *Status) GetRoster() *RosterSummary {
 		return x.Roster
 	}
 	return nil
+}
+
+func (x *Status) GetBlockedBy() string {
+	if x != nil {
+		return x.BlockedBy
+	}
+	return ""
 }
 
 // RosterSummary summarizes a dated roster. Rounds are in Unix seconds, and 0 means that there is no such
@@ -677,7 +686,7 @@ const file_consensus_wire_wire_proto_rawDesc = "" +
 	"\x06signer\x18\x01 \x01(\fR\x06signer\x12\x14\n" +
 	"\x05clock\x18\x02 \x01(\x04R\x05clock\x12\x16\n" +
 	"\x06status\x18\x03 \x01(\fR\x06status\x12\x1c\n" +
-	"\tsignature\x18\x04 \x01(\fR\tsignature\"\xcb\x03\n" +
+	"\tsignature\x18\x04 \x01(\fR\tsignature\"\xea\x03\n" +
 	"\x06Status\x12\x14\n" +
 	"\x05start\x18\x01 \x01(\x04R\x05start\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12@\n" +
@@ -691,7 +700,9 @@ const file_consensus_wire_wire_proto_rawDesc = "" +
 	"\x06stored\x18\n" +
 	" \x01(\x04R\x06stored\x12\x1c\n" +
 	"\tprotocols\x18\v \x03(\rR\tprotocols\x125\n" +
-	"\x06roster\x18\f \x01(\v2\x1d.gossipprice.v2.RosterSummaryR\x06roster\x1a;\n" +
+	"\x06roster\x18\f \x01(\v2\x1d.gossipprice.v2.RosterSummaryR\x06roster\x12\x1d\n" +
+	"\n" +
+	"blocked_by\x18\r \x01(\tR\tblockedBy\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb0\x01\n" +
@@ -726,18 +737,21 @@ func file_consensus_wire_wire_proto_rawDescGZIP() []byte {
 	return file_consensus_wire_wire_proto_rawDescData
 }
 
-var file_consensus_wire_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
-var file_consensus_wire_wire_proto_goTypes = []any{
-	(*Observation)(nil),   // 0: gossipprice.v2.Observation
-	(*Report)(nil),        // 1: gossipprice.v2.Report
-	(*Attestation)(nil),   // 2: gossipprice.v2.Attestation
-	(*Heartbeat)(nil),     // 3: gossipprice.v2.Heartbeat
-	(*Status)(nil),        // 4: gossipprice.v2.Status
-	(*RosterSummary)(nil), // 5: gossipprice.v2.RosterSummary
-	(*Want)(nil),          // 6: gossipprice.v2.Want
-	(*Found)(nil),         // 7: gossipprice.v2.Found
-	nil,                   // 8: gossipprice.v2.Status.SettingsEntry
-}
+var (
+	file_consensus_wire_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+	file_consensus_wire_wire_proto_goTypes  = []any{
+		(*Observation)(nil),   // 0: gossipprice.v2.Observation
+		(*Report)(nil),        // 1: gossipprice.v2.Report
+		(*Attestation)(nil),   // 2: gossipprice.v2.Attestation
+		(*Heartbeat)(nil),     // 3: gossipprice.v2.Heartbeat
+		(*Status)(nil),        // 4: gossipprice.v2.Status
+		(*RosterSummary)(nil), // 5: gossipprice.v2.RosterSummary
+		(*Want)(nil),          // 6: gossipprice.v2.Want
+		(*Found)(nil),         // 7: gossipprice.v2.Found
+		nil,                   // 8: gossipprice.v2.Status.SettingsEntry
+	}
+)
+
 var file_consensus_wire_wire_proto_depIdxs = []int32{
 	0, // 0: gossipprice.v2.Report.observations:type_name -> gossipprice.v2.Observation
 	2, // 1: gossipprice.v2.Report.attestations:type_name -> gossipprice.v2.Attestation

@@ -136,7 +136,8 @@ groups:
             or count_over_time((
               quantile by (job, network) (0.5, gossip_price_safety_margin) == 0
               and on (job, network) clamp_max(gossip_price_roster_members, 31) > gossip_price_roster_quorum
-              unless on (job, network) ALERTS{alertname=~"MemberSilent|DuplicateKey", alertstate="firing"}
+              unless on (job, network)
+                ALERTS{alertname=~"MemberSilent|DuplicateKey|SettingsDiffer|RosterDiffers", alertstate="firing"}
             )[1h:1m]) > 25
           )
         keep_firing_for: 2m

@@ -40,8 +40,8 @@ func networkRules() []Rule {
 	}, {
 		Name:     "reception",
 		Worst:    Warning,
-		evaluate: checkProblems(members.Disconnected, members.Receives),
-		Meaning:  "One member's observations aren't reaching another.",
+		evaluate: checkReception,
+		Meaning:  "One member's observations aren't reaching another, or the members reach each other only through one.",
 		Remedy:   "Check the firewall, NAT and GP_EXTERNALADDR of both members.",
 	}, {
 		Name:     "stores_agree",
@@ -77,6 +77,16 @@ func checkSettingsAgree(s *Snapshot) result {
 			"Have every member accept the latest feeds file and settings with 'org join', and then restart its node.")
 	}
 	return v
+}
+
+// checkReception warns about observations that are being lost, and about those that would be without a hub.
+func checkReception(s *Snapshot) result {
+	v := checkProblems(members.Disconnected, members.Receives, members.Hub)(s)
+	if checkProblems(members.Hub)(s).state != OK {
+		return v.withAdvice("Prices stop if that member fails or restarts, whatever the safety margin is.",
+			"Have a second member accept connections from all the others: check its firewall, NAT and GP_EXTERNALADDR.")
+	}
+	return v.withAdvice("One member's observations aren't reaching another.", "")
 }
 
 // checkVersions warns about a protocol mismatch immediately, and about a version mismatch after upgradeTime.
@@ -145,8 +155,7 @@ func checkRoster(s *Snapshot) result {
 			"Install the latest roster file on this node. If you set it up with 'org join', get the new directory "+
 				"from another operator and run that again."+ifCanceled)
 	}
-	return v.withRemedy("Install the latest roster file on the listed members. Until then, don't stop other nodes, " +
-		"because the safety margin still counts those members." + ifCanceled)
+	return v.withRemedy("Install the latest roster file on the listed members." + ifCanceled)
 }
 
 // unlessInGrace suppresses a check during the roster grace period, so that a roster change raises at most one

@@ -32,6 +32,7 @@ type Own struct {
 	Received     map[signing.Address]int // observations received in those rounds, by observer
 	Store        string                  // the database's ID; empty if unknown
 	StoredUntil  consensus.Round         // the node has seen all its prices stored up to this round; 0 if none
+	BlockedBy    string                  // a failing check that keeps the node from signing, if any
 }
 
 // Heartbeat signs this node's status and returns the message to publish. Network describes this node from its
@@ -95,6 +96,7 @@ func (o *Own) status(members []signing.Address) *wire.Status {
 		Received:     received,
 		Store:        o.Store,
 		Stored:       uint64(o.StoredUntil),
+		BlockedBy:    o.BlockedBy,
 	}
 }
 

@@ -3,7 +3,8 @@
 //
 // heartbeat.go creates and receives heartbeats. The other files derive state from each member's latest
 // heartbeat: whose turn it is to write to the database (store.go), member status (network.go), clocks (clock.go),
-// roster agreement (rosters.go), keys that are in use twice (duplicates.go) and network problems (problems.go).
+// roster agreement (rosters.go), keys that are in use twice (duplicates.go), network problems (problems.go) and
+// who would take part in the coming rounds (doubts.go).
 package members
 
 import (
@@ -51,6 +52,7 @@ type heartbeat struct {
 	arrived      time.Time
 	firstArrived time.Time    // when the first heartbeat with the same start time arrived
 	forwarded    [2]time.Time // when the member's last two heartbeats were forwarded, oldest first
+	disconnected bool         // the connection to the member closed after this heartbeat arrived
 
 	// For the member's clock; see clock.go.
 	readings       []reading // oldest first, which is also nearest to zero first

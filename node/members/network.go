@@ -36,8 +36,8 @@ type Network struct {
 	Verdicts [][]agreement.Verdict `json:"-"`
 }
 
-// Margin is the safety margin of the weakest pair. A member counts toward it if it is online and its price
-// agreed with the median in the pair's latest decided round.
+// Margin is the safety margin of the weakest pair. A member counts toward it if its price agreed with the median
+// in the pair's latest decided round, and there is no doubt that it will take part in the coming ones.
 type Margin struct {
 	// Failures is how many more members can fail before prices stop. It is negative if they have stopped.
 	Failures int        `json:"failures"`
@@ -82,8 +82,11 @@ type Member struct {
 	// Differs describes each setting that differs from this node's, for example "GP_FLUSHINTERVAL is 1m0s (30s
 	// on this node)".
 	Differs []string `json:"settings_differ,omitempty"`
-	// QuorumTolerance is its GP_QUORUMTOLERANCE in ppm, or 0 if it has none. Without a heartbeat, it is this node's.
-	QuorumTolerance uint64 `json:"-"`
+	// AgreementLimit is how far from the median it accepts a price, in ppm, or 0 if that is unknown.
+	AgreementLimit uint64 `json:"-"`
+	// Doubt says why the member may not take part in each coming round, as in "is running twice". It is empty if there
+	// is evidence that it will.
+	Doubt string `json:"-"`
 
 	Store       string         `json:"store,omitempty"`       // the database's ID
 	StoredUntil consensus.Time `json:"stored_until,omitzero"` // all its prices are stored up to this round
@@ -111,7 +114,7 @@ func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 	defer m.mu.Unlock()
 	rosters := m.countVotes(now)
 	names := m.policy.Members().Names()
-	clock := m.compareClocks(now, connected) // first, because describeMember needs connectedSince
+	m.noteConnections(now, connected)
 	var list []Member
 	for _, a := range m.addresses(rosters.term) {
 		member := m.describeMember(now, rosters, a, slices.Contains(connected, a))
@@ -124,10 +127,11 @@ func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 		Self:    m.self,
 		Members: list,
 		Roster:  m.describeRoster(now, rosters),
-		Clock:   clock,
+		Clock:   m.compareClocks(now),
 		Names:   names,
 	}
 	found := m.findProblems(&n, rosters)
+	m.addDoubts(&n, found, rosters)
 	m.updateFirstSeen(now, found)
 	n.Problems = m.lastingProblems(now, found)
 	return n
@@ -155,8 +159,6 @@ func (m *Members) describeMember(now time.Time, rosters *vote, a signing.Address
 			Protocols:   m.protocols(a, nil),
 			ConnectedTo: []int{},
 			Received:    []int{},
-
-			QuorumTolerance: m.policy.QuorumTolerance,
 		}
 	}
 	status := h.Status
@@ -187,7 +189,7 @@ func (m *Members) describeMember(now time.Time, rosters *vote, a signing.Address
 		Rounds:      int(status.GetRounds()),
 		Received:    received,
 
-		QuorumTolerance: toleranceOf(h),
+		AgreementLimit: max(ppmOf(h, toleranceSetting), ppmOf(h, "GP_MAXDEVIATION")),
 	}
 }
 
@@ -236,22 +238,31 @@ func (m *Members) protocols(a signing.Address, h *heartbeat) []uint32 {
 	return named[:min(len(named), maxProtocols)]
 }
 
-// differences describes the settings that differ from this node's. It skips any that only one side reports.
-func (m *Members) differences(h *heartbeat) (texts []string) {
+// differingSettings returns the names of the settings that differ from this node's. It skips any that only one side
+// reports.
+func (m *Members) differingSettings(h *heartbeat) (names []string) {
 	if m.own == nil || maps.Equal(m.own.Status.GetSettings(), h.Status.GetSettings()) {
 		return nil
 	}
 	ours, others := settingsOf(m.own), settingsOf(h)
 	dated := m.own.Status.GetRoster() != nil || h.Status.GetRoster() != nil && !m.policy.Open()
 	for _, name := range slices.Sorted(maps.Keys(ours)) {
-		theirs, reported := others[name]
-		switch {
-		case !reported || theirs == ours[name]:
-		case dated && (name == signersSetting || name == quorumSetting): // checkRosters compares these
-		case len(theirs) > maxText || len(ours[name]) > maxText: // hashes
+		isInRoster := dated && (name == signersSetting || name == quorumSetting) // checkRosters compares these
+		if theirs, reported := others[name]; reported && theirs != ours[name] && !isInRoster {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// differences describes the settings that differ from this node's.
+func (m *Members) differences(h *heartbeat) (texts []string) {
+	for _, name := range m.differingSettings(h) {
+		ours, theirs := settingsOf(m.own)[name], settingsOf(h)[name]
+		if len(theirs) > maxText || len(ours) > maxText { // hashes
 			texts = append(texts, name+" differs from this node's")
-		default:
-			texts = append(texts, fmt.Sprintf("%s is %s (%s on this node)", name, printable(theirs), ours[name]))
+		} else {
+			texts = append(texts, fmt.Sprintf("%s is %s (%s on this node)", name, printable(theirs), ours))
 		}
 	}
 	return texts
@@ -259,9 +270,9 @@ func (m *Members) differences(h *heartbeat) (texts []string) {
 
 const toleranceSetting = "GP_QUORUMTOLERANCE"
 
-// toleranceOf returns a heartbeat's GP_QUORUMTOLERANCE in ppm, or 0.
-func toleranceOf(h *heartbeat) uint64 {
-	ppm, err := strconv.ParseUint(strings.TrimSuffix(h.Status.GetSettings()[toleranceSetting], " ppm"), 10, 32)
+// ppmOf returns a heartbeat's setting in parts per million, or 0.
+func ppmOf(h *heartbeat, setting string) uint64 {
+	ppm, err := strconv.ParseUint(strings.TrimSuffix(h.Status.GetSettings()[setting], " ppm"), 10, 32)
 	if err != nil {
 		return 0
 	}
@@ -286,16 +297,23 @@ func printable(s string) string {
 	}, s)
 }
 
-// compareClocks compares this node's clock with the median of the other members' clocks. It also notes since
-// when each member has been connected.
-func (m *Members) compareClocks(now time.Time, connected []signing.Address) Clock {
+// noteConnections records which members have connected or disconnected.
+func (m *Members) noteConnections(now time.Time, connected []signing.Address) {
+	for _, h := range m.heard {
+		isConnected, wasConnected := slices.Contains(connected, h.Signer), !h.connectedSince.IsZero()
+		switch {
+		case isConnected && !wasConnected:
+			h.connectedSince = now
+		case wasConnected && !isConnected:
+			h.connectedSince, h.disconnected = time.Time{}, true
+		}
+	}
+}
+
+// compareClocks compares this node's clock with the median of the other members' clocks.
+func (m *Members) compareClocks(now time.Time) Clock {
 	var offsets []int64
 	for _, h := range m.heard {
-		if !slices.Contains(connected, h.Signer) {
-			h.connectedSince = time.Time{}
-		} else if h.connectedSince.IsZero() {
-			h.connectedSince = now
-		}
 		if offset := m.trustedOffset(now, h); offset != nil && m.arrivedRecently(now, h) {
 			offsets = append(offsets, *offset)
 		}

@@ -49,13 +49,14 @@ const (
 	Outlier      Kind = "outlier"       // a member's prices keep disagreeing with the median
 	Absent       Kind = "absent"        // a member is online, but its prices keep failing to arrive
 	DuplicateKey Kind = "duplicate_key" // two nodes are running with the same key
+	Hub          Kind = "hub"           // without this member, too few others can reach each other
 )
 
 // Kinds returns all kinds.
 func Kinds() []Kind {
 	return []Kind{
 		Silent, Disconnected, WrongClock, Settings, Version, Protocol, Store, Receives, OtherRoster,
-		Outlier, Absent, DuplicateKey,
+		Outlier, Absent, DuplicateKey, Hub,
 	}
 }
 
@@ -72,6 +73,11 @@ type findings map[problemKey]string
 // add records a problem with one member.
 func (f findings) add(kind Kind, member signing.Address, format string, args ...any) {
 	f.addBetween(kind, member, signing.Address{}, format, args...)
+}
+
+// has reports whether there is a problem with one member.
+func (f findings) has(kind Kind, member signing.Address) bool {
+	return f[problemKey{kind: kind, member: member}] != ""
 }
 
 // addBetween records a problem between two members.

@@ -233,6 +233,8 @@ type Change struct {
 	Leaving []signing.Address `json:"leaving"`
 	Unaware []signing.Address `json:"unaware"` // current or joining members with a different roster
 	Unheard []signing.Address `json:"unheard"` // current or joining members that are offline
+	// Cost is by how much the change lowers the safety margin. It is 0 until the change is imminent.
+	Cost int `json:"-"`
 }
 
 // RosterSentences returns a human-readable description of the next change, and a notice if this node has left

@@ -224,7 +224,8 @@ func TestWorkingTopologiesRaiseNoWarning(t *testing.T) { //nolint:paralleltest /
 		"two members behind NAT": func(n *simulation.Network) {
 			n.Links.Cut(func(from, to int) bool { return from >= 2 && to >= 2 })
 		},
-		"a member with one peer": func(n *simulation.Network) {
+		"a spare member with one peer": func(n *simulation.Network) {
+			n.Settings.MinimumSignerCount = 2
 			n.Links.Cut(func(from, to int) bool { return max(from, to) == 3 && min(from, to) != 0 })
 		},
 		"a non-member without a source": func(n *simulation.Network) {
@@ -241,7 +242,7 @@ func TestWorkingTopologiesRaiseNoWarning(t *testing.T) { //nolint:paralleltest /
 				n.StartAll()
 				simulation.Pass(40 * time.Second)
 				wantAlarms(n, n.Nodes, 5*time.Minute, "", nil)
-				wantMargin(n, len(n.Settings.Signers)-3)
+				wantMargin(n, len(n.Settings.Signers)-n.Settings.MinimumSignerCount)
 			})
 		})
 	}

@@ -115,6 +115,7 @@ func changeWithoutFault(n *simulation.Network, c change) {
 	c.announce(n)
 	wantUninformed(n, nil, nil)
 	wantAlarms(n, n.Nodes, 3*time.Minute, "", nil)
+	wantMargin(n, len(n.Nodes[0].Network().Members)-c.after)
 	if c.leaves {
 		wantDisconnected(n, n.Nodes[c.members-1])
 	}

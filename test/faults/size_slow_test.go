@@ -16,3 +16,10 @@ func changesToTry() []change { return changes() }
 func healthEpisodes() (seeds uint64, episodes int) { return 8, 8 }
 
 func offsets() int { return 6 }
+
+func marginSeeds() (list []int) {
+	for seed := range 4 * len(marginFaults()) {
+		list = append(list, seed)
+	}
+	return list
+}

@@ -18,3 +18,6 @@ func changesToTry() []change { return []change{replacement()} }
 func healthEpisodes() (seeds uint64, episodes int) { return 2, 4 }
 
 func offsets() int { return 1 }
+
+// marginSeeds draws one fault that leaves a margin, and four that must not.
+func marginSeeds() []int { return []int{4, 5, 6, 9, 18} }

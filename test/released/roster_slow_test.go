@@ -54,6 +54,10 @@ func mixSignerListAndRosterFile(t *testing.T, r release) {
 		<-time.After(time.Second)
 	}
 
+	for _, p := range nodes[2:] {
+		awaitFullMargin(t, p)
+	}
+
 	writeRoster(t, file, c, 4)
 	for _, p := range nodes {
 		cluster.Eventually(t, 2*time.Minute, fmt.Sprintf("node %d warns of the quorum", p.Number), func() bool {

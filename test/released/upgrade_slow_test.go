@@ -80,7 +80,11 @@ func upgrade(t *testing.T, r release, address string) {
 		return len(rowsPerRound(t, address, first, first)) > 0
 	})
 
-	restart(t, today, c.Nodes[1], c.Nodes[2], bootstrap)
+	for _, p := range c.Nodes[1:3] {
+		awaitFullMargin(t, c.Nodes[4])
+		restart(t, today, p)
+	}
+	restart(t, today, bootstrap)
 	migrate(t, today, address, "--decimals", "signed")
 
 	restart(t, old, c.Nodes[1:]...)
@@ -135,6 +139,14 @@ func awaitReady(t *testing.T, p *cluster.Process) {
 	cluster.Eventually(t, time.Minute, what, func() bool {
 		_, ready := p.Get("/readyz")
 		return ready
+	})
+}
+
+// awaitFullMargin waits until a current node counts every member, whichever release it runs.
+func awaitFullMargin(t *testing.T, p *cluster.Process) {
+	t.Helper()
+	cluster.Eventually(t, 2*time.Minute, fmt.Sprintf("node %d has a safety margin of 1", p.Number), func() bool {
+		return networkOf(t, p).Margin.Failures == 1
 	})
 }
 

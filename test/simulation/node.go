@@ -19,6 +19,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
@@ -33,6 +34,8 @@ type Node struct {
 	Late       atomic.Bool  // simulates a hung source: prices arrive only at the fetch deadline
 	PerPrice   atomic.Int64 // simulated processing time per observed price, in nanoseconds
 	Metrics    *prometheus.Registry
+	// Overrides edit the network's settings for this node, each time it starts.
+	Overrides []func(*config.Config)
 	// Claims edits each status heartbeat of a Lying node.
 	Claims func(*wire.Status)
 	// MoveKey, if set, returns the remote key that the node signs with instead of its local one.
@@ -73,6 +76,9 @@ func (n *Node) Start() {
 	log := slog.New(slog.NewTextHandler(w.T.Output(), &slog.HandlerOptions{Level: w.Log})).With("number", n.Number)
 	settings.Roster = nil
 	settings.SignersFile = n.rosterFile
+	for _, override := range n.Overrides {
+		override(&settings)
+	}
 	n.Metrics = prometheus.NewRegistry()
 	parts := node.Parts{
 		Log: log, Now: n.Now, Source: &feed{n}, Host: w.newHost(n.Number, n.key, n.admission()),

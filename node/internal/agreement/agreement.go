@@ -279,13 +279,16 @@ func (v *Verdict) markTolerated(maxDeviation uint64) {
 
 // observedMedian returns the lower median of the votes that have a price.
 func (v *Verdict) observedMedian() price.Price {
-	prices := make([]price.Price, 0, consensus.MaxSigners)
+	return price.LowerMedian(v.appendPrices(make([]price.Price, 0, consensus.MaxSigners)))
+}
+
+func (v *Verdict) appendPrices(prices []price.Price) []price.Price {
 	for i := range v.voters {
 		if observed := v.voters[i].prices[v.index]; !observed.IsZero() {
 			prices = append(prices, observed)
 		}
 	}
-	return price.LowerMedian(prices)
+	return prices
 }
 
 // dispute withdraws the median, and groups the prices instead.
@@ -370,6 +373,13 @@ func (v *Verdict) Votes() []Vote {
 		votes[i] = v.vote(i)
 	}
 	return votes
+}
+
+// Prices returns the observed prices, lowest first.
+func (v *Verdict) Prices() []price.Price {
+	prices := v.appendPrices(make([]price.Price, 0, v.Priced))
+	slices.SortFunc(prices, price.Price.Compare)
+	return prices
 }
 
 func (v *Verdict) vote(i int) Vote {

@@ -1,5 +1,5 @@
-// Package margin combines the recent verdicts with who is online now. The results are the safety margin, which is
-// how many more members can fail before prices stop being signed, and each member's record.
+// Package margin combines the recent verdicts with the members' current state. The results are the safety margin,
+// which is how many more members can fail before prices stop being signed, and each member's record.
 package margin
 
 import (
@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -77,21 +76,20 @@ func IsConclusive(n *members.Network, v *agreement.Verdict) bool {
 // Weakest returns the lowest safety margin of the verdicts, or nil if there are none. Halted pairs count only if all
 // pairs are halted.
 func Weakest(n *members.Network, verdicts []*agreement.Verdict) (weakest *members.Margin) {
-	if active := slices.DeleteFunc(slices.Clone(verdicts), func(v *agreement.Verdict) bool { return v.Halted }); len(active) > 0 {
-		verdicts = active
-	}
+	verdicts = withoutHalted(verdicts)
 	if len(verdicts) == 0 {
 		return nil
 	}
-	worst, count, lowest := verdicts[0], 0, 0
+	var count headcount
+	worst, lowest := verdicts[0], 0
 	others := 0 // further pairs with the same margin
 	for i, v := range verdicts {
 		if i == 0 || !isAlike(v, verdicts[i-1]) {
-			count, _ = countMembers(n, v, ignore)
+			count = countHeads(n, v)
 		}
-		if i == 0 || count < lowest {
-			worst, lowest, others = v, count, 0
-		} else if count == lowest {
+		if failures := count.failures(n, v); i == 0 || failures < lowest {
+			worst, lowest, others = v, failures, 0
+		} else if failures == lowest {
 			others++
 		}
 	}
@@ -102,77 +100,19 @@ func Weakest(n *members.Network, verdicts []*agreement.Verdict) (weakest *member
 	return weakest
 }
 
+// withoutHalted returns the verdicts of the pairs that aren't halted, or all of them if every pair is.
+func withoutHalted(verdicts []*agreement.Verdict) []*agreement.Verdict {
+	active := slices.DeleteFunc(slices.Clone(verdicts), func(v *agreement.Verdict) bool { return v.Halted })
+	if len(active) == 0 {
+		return verdicts
+	}
+	return active
+}
+
 // isAlike reports whether two pairs fared the same. Most do, so skipping them saves most of the work.
 func isAlike(a, b *agreement.Verdict) bool {
 	isUnanimous := a.IsUnanimous() && b.IsUnanimous()
-	return a.Attempt == b.Attempt && a.Settled() && b.Settled() && (isUnanimous || !a.IsLoose() && a.HasSameStances(b))
-}
-
-// excluder is told about a member that doesn't count toward a quorum.
-type excluder func(m *members.Member, fault string)
-
-func ignore(*members.Member, string) {}
-
-// countMembers returns how many members count toward a pair's quorum, and out of how many. While the members differ in
-// GP_QUORUMTOLERANCE, a quorum can form at any of their values, so the best one decides. A node sees no agreement
-// beyond its own value, and may then count too few.
-func countMembers(n *members.Network, v *agreement.Verdict, exclude excluder) (count, total int) {
-	if !v.IsLoose() {
-		return countWithin(n, v, 0, exclude)
-	}
-	var tolerances []uint64
-	for i := range n.Members {
-		tolerances = append(tolerances, n.Members[i].QuorumTolerance)
-	}
-	slices.Sort(tolerances)
-	best, most := uint64(0), 0
-	for _, tolerance := range slices.Compact(tolerances) {
-		if within, _ := countWithin(n, v, tolerance, ignore); within > most {
-			best, most = tolerance, within
-		}
-	}
-	return countWithin(n, v, best, exclude)
-}
-
-// countWithin counts the members that are online, that v has nothing against, and that both allow a quorum tolerance
-// and need no wider one. exclude is called for each of the others.
-func countWithin(n *members.Network, v *agreement.Verdict, tolerance uint64, exclude excluder) (count, total int) {
-	mayBeUnasked := (v.Open || len(n.Members) > consensus.MaxSigners) && IsConclusive(n, v) && !v.Halted
-	for i := range n.Members {
-		m := &n.Members[i]
-		vote := v.Of(m.Address)
-		// In a small roster, a member that wasn't asked has joined since, and will observe from now on.
-		if vote.Stance == agreement.NotAsked && mayBeUnasked {
-			continue
-		}
-		total++
-		hasSigned := func(s consensus.Signed) bool { return s.Signer == m.Address }
-		fault := v.Fault(vote)
-		switch {
-		case !m.Online():
-			fault = "is offline"
-		case vote.Stance == agreement.Tolerated && !v.Median.Within(vote.Price, tolerance):
-			fault = v.DescribeDeviation(vote) + " (beyond some members' GP_QUORUMTOLERANCE)"
-		case fault == "" && m.QuorumTolerance < tolerance:
-			fault = "has a narrower GP_QUORUMTOLERANCE"
-		case fault == "" && missesSignatures(v) && !slices.ContainsFunc(v.Signers, hasSigned):
-			fault = "sent no signature"
-		}
-		if fault == "" {
-			count++
-		} else {
-			exclude(m, fault)
-		}
-	}
-	if v.IsTie() {
-		count = min(count, v.Agreeing)
-	}
-	return min(count, consensus.MaxSigners), min(total, consensus.MaxSigners)
-}
-
-// missesSignatures reports whether a quorum agreed on the price, but too few members signed it.
-func missesSignatures(v *agreement.Verdict) bool {
-	return v.Final && !v.Settled() && v.Agreeing >= v.Quorum && len(v.Signers) < v.Quorum
+	return a.Attempt == b.Attempt && a.Settled() && b.Settled() && (isUnanimous || a.HasSameStances(b))
 }
 
 // assess returns one pair's safety margin, with a description.
@@ -189,26 +129,63 @@ func assess(n *members.Network, v *agreement.Verdict) members.Margin {
 		verb = "signed " + string(v.Pair)
 	}
 
-	var causes, details []string
-	count, total := countMembers(n, v, func(m *members.Member, fault string) {
-		causes = append(causes, n.Names.Label(m.Address)+" "+fault)
-	})
+	count := countHeads(n, v)
+	failures := count.failures(n, v)
+	var details []string
 	if v.IsTie() {
 		details = []string{v.DescribeTie(n.Names)}
 	}
-	text := fmt.Sprintf("only %d of the required %d members %s", count, quorum, verb)
-	if count >= quorum {
-		text = "the network can tolerate " + global.Plural(count-quorum, "more failure")
-		details = append(details, fmt.Sprintf("%d %s, %d required, %s", count, verb, quorum, basis))
+	text := fmt.Sprintf("only %d of the required %d members %s", count.working, quorum, verb)
+	if failures >= 0 {
+		text = "the network can tolerate " + global.Plural(failures, "more failure")
+		details = append(details, fmt.Sprintf("%d %s, %d required, %s", count.working, verb, quorum, basis))
 	}
-	if len(causes) > 0 {
-		details = append(details, health.Named(causes, ", "))
+	if hubs := hubNames(n); failures > 0 && len(hubs) > 0 {
+		text += ", unless " + strings.Join(hubs, " or ") + " fails"
 	}
-	if count < quorum && isConclusive {
+	if len(count.faulty) > 0 {
+		details = append(details, describeExclusions(n, count.faulty))
+	}
+	if failures >= 0 {
+		details = append(details, reservations(n, v, &count)...)
+	} else if isConclusive {
 		details = append(details, basis)
 	}
 	if len(details) > 0 {
 		text += " (" + strings.Join(details, "; ") + ")"
 	}
-	return members.Margin{Failures: count - quorum, Text: text, Pair: v.Pair, Excluded: total - count}
+	return members.Margin{Failures: failures, Text: text, Pair: v.Pair, Excluded: count.total - count.counted()}
+}
+
+// reservations explains why a margin is lower than the number of working members suggests.
+func reservations(n *members.Network, v *agreement.Verdict, count *headcount) (texts []string) {
+	if len(count.doubtful) > 0 {
+		texts = append(texts, "not counted: "+describeExclusions(n, count.doubtful))
+	}
+	if next := n.Roster.Next; next != nil && next.Cost > 0 {
+		texts = append(texts, fmt.Sprintf("the roster change at %s takes away %s",
+			input.FormatClock(next.Round.Time), global.Plural(next.Cost, "spare member")))
+	}
+	if count.failures(n, v) < count.spare(n) {
+		texts = append(texts, fmt.Sprintf("after a further failure, too few prices may be within %s of the median",
+			global.Percent(count.narrowestLimit(n, v), -1)))
+	}
+	return texts
+}
+
+func describeExclusions(n *members.Network, excluded []exclusion) string {
+	var texts []string
+	for _, e := range excluded {
+		texts = append(texts, n.Names.Label(e.member.Address)+" "+e.reason)
+	}
+	return health.Named(texts, ", ")
+}
+
+func hubNames(n *members.Network) (names []string) {
+	for _, p := range n.Problems {
+		if p.Kind == members.Hub {
+			names = append(names, n.Names.Label(p.Members[0]))
+		}
+	}
+	return names
 }

@@ -112,14 +112,50 @@ func TestMarginCountsOnlineMembersThatAgree(t *testing.T) {
 		"only an offline member is pending": {
 			network("d", healthy, "100 100 100 - running signed"), 0, "00:02:00…d is offline",
 		},
-		"weakest pair":     {network("", healthy+","+outlier+","+healthy), 0, "P2-USD"},
-		"two weakest":      {network("", outlier+","+outlier), 0, "P1-USD…same for 1 other pair"},
-		"one pair halted":  {network("", halted+","+healthy), 1, "4 agree on P2-USD"},
-		"all pairs halted": {network("d", halted), 0, "3 are available…P1-USD is halted"},
+		"a failure would move the median": {
+			network("", healthy+",99.1 100 100.9 100.9 signed"), 0, "4 agree on P2-USD…within 1% of the median",
+		},
+		"spread out, but around any median": {network("", "99.1 100 100 100.9 signed"), 1, "4 agree"},
+		"weakest pair":                      {network("", healthy+","+outlier+","+healthy), 0, "P2-USD"},
+		"two weakest":                       {network("", outlier+","+outlier), 0, "P1-USD…same for 1 other pair"},
+		"one pair halted":                   {network("", halted+","+healthy), 1, "4 agree on P2-USD"},
+		"all pairs halted":                  {network("d", halted), 0, "3 are available…P1-USD is halted"},
 	} {
 		margin.Summarize(test.n)
 		if got := test.n.Margin; got.Failures != test.failures || !message.Mentions(got.Text, test.text) {
 			t.Errorf("%s: got %+v, want %d failures and %q", name, got, test.failures, test.text)
+		}
+	}
+}
+
+// Prices are still being signed, so doubts must not make the margin say that they have stopped.
+func TestDoubtsLowerTheMarginOnlyToZero(t *testing.T) {
+	t.Parallel()
+	n := network("", healthy)
+	for i := range n.Members {
+		n.Members[i].Doubt = "is running twice"
+		margin.Summarize(n)
+		if got := n.Margin; got.Failures != 0 || !message.Mentions(got.Text, "not counted: a is running twice") {
+			t.Errorf("%d doubts: got %+v, want 0 failures and the reason", i+1, got)
+		}
+	}
+}
+
+func TestMarginRecoversAtOnceUnlessAFaultRecurs(t *testing.T) {
+	t.Parallel()
+	restarted := network("", absent, healthy, absent, healthy)
+	restarted.Members[3].Started = restarted.Time
+	for name, test := range map[string]struct {
+		n    *members.Network
+		want int
+	}{
+		"one outage":   {network("", absent, absent, absent, healthy), 1},
+		"two outages":  {network("", absent, healthy, outlier, healthy), 0},
+		"two restarts": {restarted, 1},
+	} {
+		new(margin.Tracker).AddProblems(test.n)
+		if margin.Summarize(test.n); test.n.Margin.Failures != test.want {
+			t.Errorf("%s: got %+v, want %d failures", name, test.n.Margin, test.want)
 		}
 	}
 }

@@ -20,6 +20,8 @@ const (
 	// They need not be consecutive, so an intermittent fault is reported too.
 	persistentRounds = 3
 	recentRounds     = 6
+	// undecidedRounds is how many of the newest rounds may still be waiting for an observation.
+	undecidedRounds = 2
 )
 
 // addParticipation counts the rounds in which each member had a price, and finds its largest current deviation.
@@ -61,14 +63,16 @@ func countRound(p *members.Participation, member signing.Address, verdicts []*ag
 	p.Outliers += count(agreement.Vote.IsOutlier)
 }
 
-// Tracker reports other members that are online, but persistently disagree or send no price. The zero value is
-// ready to use. It is not safe for concurrent use.
+// Tracker reports hubs, and other members that are online, but persistently disagree or send no price. The zero value
+// is ready to use. It is not safe for concurrent use.
 type Tracker struct {
 	offline map[signing.Address]time.Time // when each current member was last seen to be offline
+	hubs    map[signing.Address]time.Time // when each current hub was first seen
 }
 
-// AddProblems adds the other members' persistent faults in n.Verdicts to n.Problems. It returns the pairs for which
-// this node is repeatedly an outlier, a round before the other members report that.
+// AddProblems adds hubs and the other members' persistent faults to n.Problems, and sets the Doubt of members that fail
+// intermittently. It returns the pairs for which this node is repeatedly an outlier, a round before the other members
+// report that.
 func (t *Tracker) AddProblems(n *members.Network) (ownOutliers []price.Pair) {
 	offline := make(map[signing.Address]time.Time, len(n.Members))
 	suspects := suspectPairs(n)
@@ -90,6 +94,8 @@ func (t *Tracker) AddProblems(n *members.Network) (ownOutliers []price.Pair) {
 		}
 	}
 	t.offline = offline
+	doubtIntermittent(n, suspects)
+	t.addHubs(n)
 	slices.SortStableFunc(n.Problems, func(a, b members.Problem) int { return a.Since.Compare(b.Since.Time) })
 
 	for _, f := range findFaults(suspects, n.Self, members.Outlier, persistentRounds-1, time.Time{}) {
@@ -120,6 +126,34 @@ func suspectPairs(n *members.Network) (suspects [][]*agreement.Verdict) {
 		}
 	}
 	return suspects
+}
+
+// doubtIntermittent doubts each member that has recently failed, recovered and failed again, because its latest round
+// then says little about the next. After a single outage or a restart, one good round is enough.
+func doubtIntermittent(n *members.Network, suspects [][]*agreement.Verdict) {
+	for i := range n.Members {
+		m := &n.Members[i]
+		for _, verdicts := range suspects {
+			recent := verdicts[:min(len(verdicts), recentRounds+undecidedRounds)]
+			if m.Doubt == "" && countOutages(m, recent) > 1 {
+				m.Doubt = "keeps dropping out of " + string(verdicts[0].Pair)
+			}
+		}
+	}
+}
+
+// countOutages counts the runs of consecutive rounds in which a member didn't agree, since it last started.
+func countOutages(m *members.Member, verdicts []*agreement.Verdict) (outages int) {
+	inOutage := false
+	for _, v := range verdicts {
+		vote := v.Of(m.Address)
+		failed := vote.IsMissing() || vote.Stance == agreement.Outlier
+		if failed && !inOutage && v.Round.Start().After(m.Started.Time) {
+			outages++
+		}
+		inOutage = failed
+	}
+	return outages
 }
 
 // fault describes how often a member failed for one pair.

@@ -1,0 +1,141 @@
+package margin
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
+	"github.com/gossip-price/gossip-price/node/members"
+)
+
+// headcount sorts the members by what they contribute to one pair.
+//
+// Both "a member can fail" and "prices have stopped" need evidence. A margin above zero therefore counts only the
+// dependable members, and a margin below zero counts all that are working.
+type headcount struct {
+	total      int   // the members that were asked for a price
+	working    int   // those of them that are online, and that the verdict has nothing against
+	dependable []int // the working ones that would take part in each coming round, as indexes into Network.Members
+	faulty     []exclusion
+	doubtful   []exclusion
+}
+
+// exclusion is the reason why a member doesn't count.
+type exclusion struct {
+	member *members.Member
+	reason string
+}
+
+func countHeads(n *members.Network, v *agreement.Verdict) (c headcount) {
+	// In a small roster, a member that wasn't asked has joined since, and will observe from now on.
+	mayBeUnasked := (v.Open || len(n.Members) > consensus.MaxSigners) && IsConclusive(n, v) && !v.Halted
+	for i := range n.Members {
+		m := &n.Members[i]
+		if mayBeUnasked && v.Of(m.Address).Stance == agreement.NotAsked {
+			continue
+		}
+		switch fault := faultOf(m, v); {
+		case fault != "":
+			c.faulty = append(c.faulty, exclusion{m, fault})
+		case m.Doubt != "":
+			c.doubtful = append(c.doubtful, exclusion{m, m.Doubt})
+		default:
+			c.dependable = append(c.dependable, i)
+		}
+	}
+	c.working = min(len(c.dependable)+len(c.doubtful), consensus.MaxSigners)
+	c.total = min(c.working+len(c.faulty), consensus.MaxSigners)
+	if v.IsTie() {
+		c.working = min(c.working, v.Agreeing)
+	}
+	return c
+}
+
+// Working returns how many members are online and agree on a pair, and how many were asked.
+func Working(n *members.Network, v *agreement.Verdict) (count, total int) {
+	c := countHeads(n, v)
+	return c.working, c.total
+}
+
+// faultOf returns why a member isn't helping a pair to its quorum, or "".
+func faultOf(m *members.Member, v *agreement.Verdict) string {
+	if !m.Online() {
+		return "is offline"
+	}
+	if fault := v.Fault(v.Of(m.Address)); fault != "" {
+		return fault
+	}
+	isOwn := func(s consensus.Signed) bool { return s.Signer == m.Address }
+	if missesSignatures(v) && !slices.ContainsFunc(v.Signers, isOwn) {
+		return "sent no signature"
+	}
+	return ""
+}
+
+// missesSignatures reports whether a quorum agreed on the price, but too few members signed it.
+func missesSignatures(v *agreement.Verdict) bool {
+	return v.Final && !v.Settled() && v.Agreeing >= v.Quorum && len(v.Signers) < v.Quorum
+}
+
+// counted returns how many members count toward the margin.
+func (c *headcount) counted() int { return min(c.working, len(c.dependable)) }
+
+// spare returns the margin that the number of members allows.
+func (c *headcount) spare(n *members.Network) int {
+	if c.working < n.Roster.Quorum {
+		return c.working - n.Roster.Quorum
+	}
+	return max(0, c.counted()-required(n))
+}
+
+// required returns how many of today's members the coming rounds need.
+func required(n *members.Network) int {
+	if next := n.Roster.Next; next != nil {
+		return n.Roster.Quorum + next.Cost
+	}
+	return n.Roster.Quorum
+}
+
+// failures returns the margin. It is lower than spare if a failure could move the median away from members that agree
+// with it now. For example, 99.1, 100, 100.9 and 100.9 are all within 1% of their median. Without the 100, the
+// median is 100.9, and only two members agree.
+func (c *headcount) failures(n *members.Network, v *agreement.Verdict) int {
+	spare := c.spare(n)
+	if spare <= 0 {
+		return spare
+	}
+	prices, limit := v.Prices(), c.narrowestLimit(n, v)
+	if len(prices) < v.Quorum || prices[len(prices)-1].Within(prices[0], limit) {
+		return spare
+	}
+	for failed := 1; failed <= spare; failed++ {
+		lowest := max(0, len(prices)-failed-1) / 2 // the median if the members with the highest prices fail
+		for _, median := range prices[lowest:min(lowest+failed+1, len(prices))] {
+			if c.countAgreeing(n, v, median, limit)-failed < required(n) {
+				return failed - 1
+			}
+		}
+	}
+	return spare
+}
+
+// narrowestLimit returns the tolerance that every dependable member accepts. They differ while one is being changed.
+func (c *headcount) narrowestLimit(n *members.Network, v *agreement.Verdict) uint64 {
+	limit := v.Limit
+	for _, i := range c.dependable {
+		limit = min(limit, cmp.Or(n.Members[i].AgreementLimit, limit))
+	}
+	return limit
+}
+
+// countAgreeing counts the dependable members that would agree with a median, or whose price isn't known yet.
+func (c *headcount) countAgreeing(n *members.Network, v *agreement.Verdict, median price.Price, limit uint64) (count int) {
+	for _, i := range c.dependable {
+		if observed := v.Of(n.Members[i].Address).Price; observed.IsZero() || median.Within(observed, limit) {
+			count++
+		}
+	}
+	return count
+}

@@ -1,0 +1,126 @@
+package margin
+
+import (
+	"math/bits"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/members"
+)
+
+// A hub is a member that the others need in order to reach each other. The network has a spare member then, but it
+// can't spare that one.
+
+// hubGrace is how long a hub must last before it is reported. It allows each member one more status heartbeat, because
+// the first ones after a start list only some connections.
+const hubGrace = 20 * time.Second
+
+// addHubs adds the lasting hubs to n.Problems.
+func (t *Tracker) addHubs(n *members.Network) {
+	hubs := findHubs(n)
+	firstSeen := map[signing.Address]time.Time{}
+	for i := range n.Members {
+		if !hubs.has(i) {
+			continue
+		}
+		hub := n.Members[i].Address
+		since, isKnown := t.hubs[hub]
+		if !isKnown || since.After(n.Time.Time) { // the clock may have been set back
+			since = n.Time.Time
+		}
+		firstSeen[hub] = since
+		if n.Time.Sub(since) >= hubGrace {
+			n.Problems = append(n.Problems, members.Problem{
+				Kind:    members.Hub,
+				Members: []signing.Address{hub},
+				Text:    "the network depends on " + n.Names.Label(hub) + ": without it, too few members are connected to each other",
+				Since:   consensus.Time{Time: since},
+			})
+		}
+	}
+	t.hubs = firstSeen
+}
+
+// memberSet has a bit for each index into Network.Members.
+type memberSet uint32
+
+func setOf(indexes ...int) (set memberSet) {
+	for _, i := range indexes {
+		set |= 1 << i
+	}
+	return set
+}
+
+func (s memberSet) has(i int) bool { return s&setOf(i) != 0 }
+
+// findHubs returns the members without which some pair's dependable members would have no connected quorum. Other
+// members aren't relied on to forward messages, because a node with a wrong clock or roster doesn't.
+func findHubs(n *members.Network) (hubs memberSet) {
+	if len(n.Members) > consensus.MaxSigners { // each round has other observers
+		return 0
+	}
+	links := linksOf(n)
+	checked := map[memberSet]bool{}
+	verdicts := withoutHalted(Current(n))
+	for k, v := range verdicts {
+		if k > 0 && isAlike(v, verdicts[k-1]) {
+			continue
+		}
+		dependable := setOf(countHeads(n, v).dependable...)
+		if checked[dependable] {
+			continue
+		}
+		checked[dependable] = true
+		for i := range n.Members {
+			hasSpare := links.largestGroup(dependable, dependable|setOf(i)) > n.Roster.Quorum
+			if hasSpare && links.largestGroup(dependable, dependable&^setOf(i)) < n.Roster.Quorum {
+				hubs |= setOf(i)
+			}
+		}
+	}
+	return hubs
+}
+
+// links holds each member's peers.
+type links []memberSet
+
+// linksOf returns the connections that either end reports. Two members that report none at all are assumed to be
+// connected, because heartbeats list none in an open network, or if they predate a roster change.
+func linksOf(n *members.Network) links {
+	peers := make(links, len(n.Members))
+	for i := range n.Members {
+		for k := range n.Members {
+			a, b := n.Members[i].ConnectedTo, n.Members[k].ConnectedTo
+			if len(a)+len(b) == 0 || slices.Contains(a, k) || slices.Contains(b, i) {
+				peers[i] |= setOf(k)
+			}
+		}
+	}
+	return peers
+}
+
+// largestGroup returns the most signers that can reach each other, if only the given members are running.
+func (l links) largestGroup(signers, running memberSet) (largest int) {
+	var visited memberSet
+	for i := range l {
+		if running.has(i) && !visited.has(i) {
+			group := l.extend(0, i, running)
+			visited |= group
+			largest = max(largest, bits.OnesCount32(uint32(group&signers)))
+		}
+	}
+	return largest
+}
+
+// extend adds a member to a group, along with all the running members that it can reach.
+func (l links) extend(group memberSet, member int, running memberSet) memberSet {
+	group |= setOf(member)
+	for peer := range l {
+		if l[member].has(peer) && running.has(peer) && !group.has(peer) {
+			group = l.extend(group, peer, running)
+		}
+	}
+	return group
+}

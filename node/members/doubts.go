@@ -1,0 +1,108 @@
+package members
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+)
+
+// A price in the last round shows what a member did. This file uses status heartbeats and connections to decide
+// whether it would take part in the coming rounds too.
+
+// horizon is how far ahead a roster change affects the safety margin. It covers a default round. Looking further
+// ahead would take the margin away for the days that operators may need to accept a change.
+const horizon = 10 * time.Minute
+
+// signingSettings decide which messages a node sends and accepts. The tolerances aren't listed, because whether they
+// matter depends on the prices: see Member.AgreementLimit.
+var signingSettings = []string{signersSetting, quorumSetting, "GP_PAIRS", "GP_FETCHPRICEINTERVAL", "GP_CLOCKSKEW"}
+
+// outlook is the evidence about the coming rounds.
+type outlook struct {
+	*Members
+	found     findings
+	rosters   *vote
+	soon      time.Time   // the horizon
+	ownRoster *rosterView // at the horizon
+}
+
+// addDoubts sets each member's Doubt, and the Cost of a roster change within the horizon.
+func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
+	soon := n.Time.Add(horizon)
+	o := outlook{Members: m, found: found, rosters: rosters, soon: soon, ownRoster: m.ownView(soon, m.policy.At(soon))}
+	for i := range n.Members {
+		member := &n.Members[i]
+		if member.Address != m.self && !member.Connected && hasLostPeer(n, i) {
+			member.Doubt = justDisconnected
+		} else {
+			member.Doubt = o.doubtAbout(member.Address, n.Time.Time)
+		}
+	}
+	if next := n.Roster.Next; next != nil && !next.Round.After(soon) {
+		next.Cost = o.costOf(next, n)
+	}
+}
+
+const justDisconnected = "has just disconnected"
+
+// doubtAbout returns the first piece of evidence that is missing for a current or future member, or "". The member
+// must be running exactly once, find itself able to sign, and have the same clock, roster and settings as this node.
+func (o *outlook) doubtAbout(a signing.Address, now time.Time) string {
+	h := o.lastHeartbeat(a)
+	switch {
+	case o.found.has(DuplicateKey, a):
+		return "is running twice"
+	case o.found.has(WrongClock, a):
+		return "has a wrong clock"
+	case h == nil || !o.alive(now, h):
+		return "has sent no recent status heartbeat"
+	case h.disconnected:
+		return justDisconnected
+	case h.Status.GetBlockedBy() != "":
+		return "doesn't pass its " + printable(h.Status.GetBlockedBy()) + " check"
+	case !o.sharesRoster(a, h):
+		return "has a different roster"
+	}
+	differing := slices.DeleteFunc(o.differingSettings(h), func(name string) bool {
+		return !slices.Contains(signingSettings, name)
+	})
+	if len(differing) > 0 {
+		return "has a different " + strings.Join(differing, " and ")
+	}
+	return ""
+}
+
+// sharesRoster reports whether a member counts the same signatures as this node, both now and at the horizon.
+func (o *outlook) sharesRoster(a signing.Address, h *heartbeat) bool {
+	current := o.rosters.others[a]
+	if current == nil { // this node, or an open network
+		return true
+	}
+	return o.rosters.own.agreesSoFar(current) && o.ownRoster.agreesSoFar(new(viewOf(h.Status, o.soon)))
+}
+
+// hasLostPeer reports whether a connection in the last heartbeat of member i has closed since, according to its other
+// end. That is the first sign that a member has stopped, for a node that had no connection to it.
+func hasLostPeer(n *Network, i int) bool {
+	member := &n.Members[i]
+	return slices.ContainsFunc(member.ConnectedTo, func(k int) bool {
+		peer := &n.Members[k]
+		isNewer := peer.LastHeard.After(member.LastHeard.Time)
+		return isNewer && len(peer.ConnectedTo) > 0 && !slices.Contains(peer.ConnectedTo, i)
+	})
+}
+
+// costOf returns how many spare members a change takes away.
+func (o *outlook) costOf(change *Change, n *Network) int {
+	dependable := func(addresses []signing.Address) (count int) {
+		for _, a := range addresses {
+			if o.doubtAbout(a, n.Time.Time) == "" {
+				count++
+			}
+		}
+		return count
+	}
+	return max(0, change.Quorum-n.Roster.Quorum+dependable(change.Leaving)-dependable(change.Joining))
+}

@@ -1,0 +1,91 @@
+package faults_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/test/simulation"
+)
+
+// These tests restart nodes in the middle of a long round that is already signed, as a rollout does.
+
+func useDefaultRounds(n *simulation.Network) { n.Settings.FetchPriceInterval = 10 * time.Minute }
+
+// becomesReady reports whether a node is ready at any moment within the limit.
+func becomesReady(member *simulation.Node, limit time.Duration) bool {
+	for end := time.Now().Add(limit); time.Now().Before(end); simulation.Pass(100 * time.Millisecond) {
+		if len(member.Ready()) == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func TestRestartedNodeIsReadyOnlyIfItGetsPrices(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	runWithMarkets(t, func(n *simulation.Network, api *markets) {
+		member := n.Nodes[3]
+		for _, test := range []struct {
+			acme, eth string
+			want      bool
+		}{
+			{"open", "open", true},
+			{"closed", "closed", true},
+			{"down", "open", true},
+			{"down", "down", false},
+		} {
+			api.set("ACME", test.acme, member.Number)
+			api.set("ETH", test.eth, member.Number)
+			member.Stop()
+			member.Start()
+			if got := becomesReady(member, 15*time.Second); got != test.want {
+				t.Errorf("%+v: got ready = %t, with the failing checks %v", test, got, member.Ready())
+			}
+		}
+		simulation.Pass(time.Minute)
+		wantCheck(n, member, "price", health.Failing, "no price for")
+		wantMargin(n, 0, member.Signer().Short(), "price check")
+
+		api.setAll(n, "open")
+		if !becomesReady(member, time.Minute) {
+			t.Errorf("a minute after its source recovered, the node fails %v, want it ready", member.Ready())
+		}
+	}, useDefaultRounds)
+}
+
+// ACME-USD is the only pair that the round still needs, so fetching just that one would prove nothing.
+func TestPairWithoutPriceNeitherBlocksNorExcusesARestart(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	runWithMarkets(t, func(n *simulation.Network, api *markets) {
+		api.set("ACME", "down", 0, 1, 2, 3)
+		n.NextRound()
+		simulation.Pass(time.Minute)
+		member := n.Nodes[3]
+		for _, eth := range []string{"open", "down"} {
+			api.set("ETH", eth, member.Number)
+			member.Stop()
+			member.Start()
+			if got, want := becomesReady(member, time.Minute), eth == "open"; got != want {
+				t.Errorf("ETH is %s: got ready = %t, want %t; failing checks: %v", eth, got, want, member.Ready())
+			}
+		}
+	}, useDefaultRounds)
+}
+
+func TestGoodRollingRestartRaisesNoWarning(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	runWithMarkets(t, func(n *simulation.Network, api *markets) {
+		for _, state := range []string{"open", "closed"} {
+			api.setAll(n, state)
+			n.NextRound()
+			simulation.Pass(time.Minute)
+			for _, member := range n.Nodes {
+				member.Stop()
+				member.Start()
+				if !becomesReady(member, 10*time.Second) {
+					t.Errorf("the market is %s, and node %d fails %v, want it ready", state, member.Number, member.Ready())
+				}
+				wantAlarms(n, n.Nodes, 20*time.Second, "", nil)
+				wantMarginOnAll(n, n.Nodes, 1)
+			}
+		}
+	}, useDefaultRounds)
+}
