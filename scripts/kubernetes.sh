@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests deploy/kubernetes/gossip-price.yaml in a single-machine cluster, with the commands in
 # docs/guides/kubernetes.md: rows appear, the database fails, a pod is deleted, a member joins, and all nodes
-# restart in turn.
+# restart in turn and then together.
 # usage: docker build -t gossip-price:local . && scripts/kubernetes.sh
 #
 # Requires root on Linux and the image in Docker. The cluster runs in its own namespaces, without internet
@@ -173,6 +173,8 @@ try_manifest() {
   lose_database
   add_member
   follow docs/guides/kubernetes.md 'for n in bootstrap'
+  follow docs/guides/kubernetes.md 'kubectl -n acme rollout restart'
+  for node in node{1..4}; do acme rollout status statefulset "$node" --timeout 5m; done
   wait_for "$PATIENCE" "new rows appear" rows_reach 2 "WHERE round_time > '$(sql 'SELECT now()')'"
   acme exec node5-0 -- /gossip-price prices --all --json |
     ./gossip-price verify --signers acme/roster.txt --network acme | tail -n 2 >&2
