@@ -52,19 +52,14 @@ func newAnnouncer(self identity, m memory, emit func(Event)) *announcer {
 	return &announcer{identity: self, memory: m, emit: emit}
 }
 
-// announceSourceState passes the result of a fetch to the health checks, and returns it.
-func (a *announcer) announceSourceState(f fetchResult) health.Source {
+// announceObserved records the result of a price fetch. It returns the sorted pairs that got neither a price nor a
+// halt.
+func (a *announcer) announceObserved(f fetchResult) (missing []price.Pair) {
+	before := len(a.history.Halts())
+	a.history.Fetched(f.attempt, f.responses)
 	result := health.SourceOf(&a.policy, a.now(), f.pairs, f.responses, f.err)
 	a.lastFetch.recordFetch(f, result)
 	a.lastFetch.recordQuotes(f.quotes)
-	return result
-}
-
-// announceObserved records the result of a price fetch.
-func (a *announcer) announceObserved(f fetchResult) {
-	before := len(a.history.Halts())
-	a.history.Fetched(f.attempt, f.responses)
-	result := a.announceSourceState(f)
 
 	var halted []price.Pair
 	for _, halt := range a.history.Halts() {
@@ -82,6 +77,7 @@ func (a *announcer) announceObserved(f fetchResult) {
 	if len(f.quotes) > 0 {
 		a.emit(Event{Kind: Observed, Attempt: f.attempt, Quotes: f.quotes})
 	}
+	return result.Missing
 }
 
 // announceEnded records attempts that have ended.

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -27,16 +26,17 @@ type observer struct {
 	syncer        *syncer
 	announcer     *announcer
 
-	// sourcesWork is set once a fetch has returned a price, or found every pair halted. Until then, the node isn't
-	// ready, and fetches all pairs in every attempt, even if the round is already signed.
-	sourcesWork bool
+	// untested lists the pairs for which the sources have returned neither a price nor a halt since the node started.
+	// Readiness depends on them, so they are fetched even if they are signed, until a new round fetches all pairs.
+	untested []price.Pair
 }
 
 const (
 	// startPoll is how often a starting node checks its peer count.
 	startPoll = 100 * time.Millisecond
-	// peerPatience is how long a starting node waits for peers before it tests its sources without them.
-	peerPatience = 5 * time.Second
+	// testPatience is how long a starting node waits for a fetch that it needs anyway, before it tests its sources with
+	// an extra one. An extra request can use up a tight quota.
+	testPatience = 5 * time.Second
 	// retrySigning is how long a node keeps trying to sign an observation. Peers may ignore older ones (rule 4.2).
 	retrySigning = 5 * time.Second
 )
@@ -53,6 +53,7 @@ func newObserver(self identity, m memory, l *link, source Source, s *syncer, a *
 		link:          l,
 		syncer:        s,
 		announcer:     a,
+		untested:      self.policy.Pairs,
 	}
 }
 
@@ -78,8 +79,8 @@ func (o *observer) Run(ctx context.Context) {
 func (o *observer) waitForPeers(ctx context.Context) {
 	first, began, hasTested := o.currentAttempt(), time.Now(), false
 	for len(o.link.topicPeers()) < o.policy.In(first.Round).Quorum-1 && o.currentAttempt() == first {
-		if !hasTested && time.Since(began) >= peerPatience {
-			o.testSources(ctx, first, o.fetchDeadline(first))
+		if !hasTested && time.Since(began) >= testPatience {
+			o.testSources(ctx, first)
 			hasTested = true
 		}
 		if !global.Wait(ctx, startPoll) {
@@ -113,16 +114,11 @@ func (o *observer) requestCertificates(ctx context.Context, attempt consensus.At
 
 // toObserve returns the open pairs, except those that were found to be halted in this round (rule 4.1).
 func (o *observer) toObserve(attempt consensus.Attempt) []price.Pair {
-	return o.withoutHalted(attempt.Round, o.engine.ToObserve(attempt))
-}
-
-// withoutHalted returns the pairs that weren't found to be halted in a round.
-func (o *observer) withoutHalted(round consensus.Round, pairs []price.Pair) []price.Pair {
 	settled := map[price.Pair]bool{}
 	for _, halt := range o.history.Halts() {
-		settled[halt.Pair] = halt.Round == round
+		settled[halt.Pair] = halt.Round == attempt.Round
 	}
-	return slices.DeleteFunc(slices.Clone(pairs), func(pair price.Pair) bool { return settled[pair] })
+	return slices.DeleteFunc(o.engine.ToObserve(attempt), func(pair price.Pair) bool { return settled[pair] })
 }
 
 // observe fetches the open pairs and publishes their prices. It returns nil if there was nothing to fetch, or
@@ -138,11 +134,13 @@ func (o *observer) observe(
 		open = o.toObserve(attempt)
 	}
 	if len(open) == 0 || !o.needsPrices(attempt) {
-		o.testSources(ctx, attempt, deadline)
+		o.testSources(ctx, attempt)
 		return nil
 	}
-	if !o.sourcesWork {
-		open = o.withoutHalted(attempt.Round, o.policy.Pairs)
+	if len(o.untested) > 0 {
+		open = slices.Concat(open, o.untested)
+		slices.Sort(open)
+		open = slices.Compact(open)
 	}
 	order := newFetchOrder(attempt, open)
 	o.gauge.AddSince(began)
@@ -153,12 +151,14 @@ func (o *observer) observe(
 	}
 	// A node that starts just before an attempt ends can run out of time through no fault of the source. The next
 	// attempt is about to begin, so any prices that did arrive are dropped too.
-	if justStarted && fetch.err != nil && ranOutOfTime(began, deadline) {
+	if justStarted && fetch.err != nil && deadline.Sub(began) < time.Second && !time.Now().Before(deadline) {
 		return nil
 	}
 	fetched := time.Now()
-	o.announcer.announceObserved(fetch)
-	o.sourcesWork = o.sourcesWork || fetch.isUsable()
+	o.recordFetch(fetch)
+	if attempt.Number == 0 && !justStarted {
+		o.untested = nil
+	}
 	o.gauge.AddSince(fetched)
 	if err := o.publish(ctx, fetch); err != nil {
 		o.log.Error("failed to sign observation", "round_time", roundTime(attempt.Round), "err", err)
@@ -169,24 +169,27 @@ func (o *observer) observe(
 	return &fetch
 }
 
-// testSources fetches all pairs for the price check alone, if this node still has to show that its sources work.
-func (o *observer) testSources(ctx context.Context, attempt consensus.Attempt, deadline time.Time) {
-	if o.sourcesWork || !o.policy.Admits(o.Address(), o.now()) {
+// testSources fetches the untested pairs, without publishing an observation.
+func (o *observer) testSources(ctx context.Context, attempt consensus.Attempt) {
+	if len(o.untested) == 0 || !o.policy.Admits(o.Address(), o.now()) {
 		return
 	}
-	began := time.Now()
-	fetch := fetchPrices(ctx, o.source, newFetchOrder(attempt, o.policy.Pairs), deadline)
-	wasCutShort := ctx.Err() != nil || ranOutOfTime(began, deadline)
-	if fetch.err != nil && wasCutShort {
+	if _, end, _ := o.policy.Times(attempt); end.Sub(o.now()) < testPatience {
 		return
 	}
-	o.announcer.announceSourceState(fetch)
-	o.sourcesWork = fetch.isUsable()
+	fetch := fetchPrices(ctx, o.source, newFetchOrder(attempt, o.untested), o.fetchDeadline(attempt))
+	if ctx.Err() == nil {
+		o.recordFetch(fetch)
+	}
 }
 
-// ranOutOfTime reports whether a fetch has reached a deadline that left the sources less than a second.
-func ranOutOfTime(began, deadline time.Time) bool {
-	return deadline.Sub(began) < time.Second && !time.Now().Before(deadline)
+// recordFetch announces a fetch, and crosses off the pairs that it has tested.
+func (o *observer) recordFetch(fetch fetchResult) {
+	missing := o.announcer.announceObserved(fetch)
+	o.untested = slices.DeleteFunc(slices.Clone(o.untested), func(pair price.Pair) bool {
+		_, isMissing := slices.BinarySearch(missing, pair)
+		return !isMissing
+	})
 }
 
 // publish signs the fetched prices and gossips the observation.
@@ -255,17 +258,6 @@ type fetchResult struct {
 func (f fetchResult) requested(pair price.Pair) bool {
 	_, found := slices.BinarySearch(f.pairs, pair)
 	return found
-}
-
-// isUsable reports whether the fetch has a price, or found that every pair is halted.
-func (f fetchResult) isUsable() bool {
-	halted := 0
-	for i := range f.responses {
-		if errors.Is(f.responses[i].Err, price.ErrHalted) {
-			halted++
-		}
-	}
-	return len(f.quotes) > 0 || halted == len(f.pairs)
 }
 
 // fetchPrices collects the source's responses until the deadline.

@@ -27,29 +27,34 @@ func TestRestartedNodeIsReadyOnlyIfItGetsPrices(t *testing.T) { //nolint:paralle
 		member := n.Nodes[3]
 		for _, test := range []struct {
 			acme, eth string
-			want      bool
+			want      health.State
 		}{
-			{"open", "open", true},
-			{"closed", "closed", true},
-			{"down", "open", true},
-			{"down", "down", false},
+			{"open", "open", health.OK},
+			{"closed", "closed", health.Warning}, // the others signed this round, so halt_if may be wrong
+			{"down", "open", health.Warning},
+			{"closed", "down", health.Failing},
+			{"down", "down", health.Failing},
 		} {
 			api.set("ACME", test.acme, member.Number)
 			api.set("ETH", test.eth, member.Number)
 			member.Stop()
 			member.Start()
-			if got := becomesReady(member, 15*time.Second); got != test.want {
+			if got := becomesReady(member, 15*time.Second); got != (test.want != health.Failing) {
 				t.Errorf("%+v: got ready = %t, with the failing checks %v", test, got, member.Ready())
 			}
+			wantCheck(n, member, "price", test.want)
 		}
 		simulation.Pass(time.Minute)
 		wantCheck(n, member, "price", health.Failing, "no price for")
 		wantMargin(n, 0, member.Signer().Short(), "price check")
 
-		api.setAll(n, "open")
+		api.set("ETH", "open", member.Number)
 		if !becomesReady(member, time.Minute) {
 			t.Errorf("a minute after its source recovered, the node fails %v, want it ready", member.Ready())
 		}
+		api.setAll(n, "open")
+		simulation.Pass(time.Minute)
+		wantCheck(n, member, "price", health.OK, "2 prices")
 	}, useDefaultRounds)
 }
 
