@@ -220,6 +220,8 @@ func (n *Node) readMembers(s scrape) {
 
 	s.gauge("safety_margin", float64(network.Margin.Failures),
 		"How many more members can fail before prices stop being signed. Negative if they have stopped.")
+	s.gauge("members_mismatched", float64(network.Mismatched),
+		"Members that the safety margin leaves out, because their roster or settings differ from this node's.")
 
 	problems := map[members.Kind]float64{}
 	for _, problem := range network.Problems {

@@ -10,12 +10,11 @@
 package wire
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -737,21 +736,18 @@ func file_consensus_wire_wire_proto_rawDescGZIP() []byte {
 	return file_consensus_wire_wire_proto_rawDescData
 }
 
-var (
-	file_consensus_wire_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
-	file_consensus_wire_wire_proto_goTypes  = []any{
-		(*Observation)(nil),   // 0: gossipprice.v2.Observation
-		(*Report)(nil),        // 1: gossipprice.v2.Report
-		(*Attestation)(nil),   // 2: gossipprice.v2.Attestation
-		(*Heartbeat)(nil),     // 3: gossipprice.v2.Heartbeat
-		(*Status)(nil),        // 4: gossipprice.v2.Status
-		(*RosterSummary)(nil), // 5: gossipprice.v2.RosterSummary
-		(*Want)(nil),          // 6: gossipprice.v2.Want
-		(*Found)(nil),         // 7: gossipprice.v2.Found
-		nil,                   // 8: gossipprice.v2.Status.SettingsEntry
-	}
-)
-
+var file_consensus_wire_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_consensus_wire_wire_proto_goTypes = []any{
+	(*Observation)(nil),   // 0: gossipprice.v2.Observation
+	(*Report)(nil),        // 1: gossipprice.v2.Report
+	(*Attestation)(nil),   // 2: gossipprice.v2.Attestation
+	(*Heartbeat)(nil),     // 3: gossipprice.v2.Heartbeat
+	(*Status)(nil),        // 4: gossipprice.v2.Status
+	(*RosterSummary)(nil), // 5: gossipprice.v2.RosterSummary
+	(*Want)(nil),          // 6: gossipprice.v2.Want
+	(*Found)(nil),         // 7: gossipprice.v2.Found
+	nil,                   // 8: gossipprice.v2.Status.SettingsEntry
+}
 var file_consensus_wire_wire_proto_depIdxs = []int32{
 	0, // 0: gossipprice.v2.Report.observations:type_name -> gossipprice.v2.Observation
 	2, // 1: gossipprice.v2.Report.attestations:type_name -> gossipprice.v2.Attestation

@@ -127,7 +127,7 @@ groups:
       # The value is the nodes' median margin. The conditions add up time instead of using `for`, which a flapping
       # fault would reset: over 2 minutes of a failing member, or over 25 minutes without a spare one, which is
       # longer than two default rounds. Time that another alert explains, such as a negative margin, doesn't count.
-      # At most 31 members sign a price.
+      # SettingsDiffer or RosterDiffers explains mismatched members. At most 31 members sign a price.
       - alert: SafetyMarginLow
         expr: |-
           clamp_min(floor(quantile by (job, network) (0.5, gossip_price_safety_margin)), 0)
@@ -136,8 +136,8 @@ groups:
             or count_over_time((
               quantile by (job, network) (0.5, gossip_price_safety_margin) == 0
               and on (job, network) clamp_max(gossip_price_roster_members, 31) > gossip_price_roster_quorum
-              unless on (job, network)
-                ALERTS{alertname=~"MemberSilent|DuplicateKey|SettingsDiffer|RosterDiffers", alertstate="firing"}
+              unless on (job, network) ALERTS{alertname=~"MemberSilent|DuplicateKey", alertstate="firing"}
+              unless on (job, network) gossip_price_members_mismatched > 0
             )[1h:1m]) > 25
           )
         keep_firing_for: 2m
@@ -543,18 +543,18 @@ groups:
 
       - alert: LinkPoor
         expr: |-
-          max by (job, network, kind) (gossip_price_findings{kind=~"receives|not_connected"}) > 0
+          max by (job, network, kind) (gossip_price_findings{kind=~"receives|not_connected|hub"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: 'Poor connectivity between members ({{ $labels.kind }})'
           description: >-
             One member's observations aren't reaching another. With `not_connected`, the two have no direct
-            connection.
+            connection. With `hub`, the members reach each other only through one, and prices stop without it.
           action: >-
             Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_findings{job=%q,network=%q,kind=%q})" $labels.job $labels.network $labels.kind |
-            query }}{{ .Labels.instance }}{{ end }}` to identify both. Check their firewalls, NAT and
+            query }}{{ .Labels.instance }}{{ end }}` to identify them. Check their firewalls, NAT and
             GP_EXTERNALADDR.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#linkpoor
 

@@ -913,11 +913,7 @@ tests:
       - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a", network="slow rollout"}', values: '1 0x69 1x19'}
       - {series: 'gossip_price_roster_members{job="gossip-price", instance="a", network="slow rollout"}', values: '4x90'}
       - {series: 'gossip_price_roster_quorum{job="gossip-price", instance="a", network="slow rollout"}', values: '3x90'}
-      - {series: 'gossip_price_findings{job="gossip-price", instance="a", network="slow rollout", kind="settings"}', values: '0 1x69 0x19'}
-      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a", network="slow roster change"}', values: '1 0x69 1x19'}
-      - {series: 'gossip_price_roster_members{job="gossip-price", instance="a", network="slow roster change"}', values: '4x90'}
-      - {series: 'gossip_price_roster_quorum{job="gossip-price", instance="a", network="slow roster change"}', values: '3x90'}
-      - {series: 'gossip_price_check{job="gossip-price", instance="a", network="slow roster change", name="roster"}', values: '0 1x69 0x19'}
+      - {series: 'gossip_price_members_mismatched{job="gossip-price", instance="a", network="slow rollout"}', values: '0 1x69 0x19'}
     promql_expr_test:
       - expr: 'max_over_time(ALERTS{alertname="SafetyMarginLow"}[90m])'
         eval_time: 90m

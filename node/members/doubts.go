@@ -28,7 +28,7 @@ type outlook struct {
 	ownRoster *rosterView // at the horizon
 }
 
-// addDoubts sets each member's Doubt, and the Cost of a roster change within the horizon.
+// addDoubts sets each member's Doubt, n.Mismatched, and the Cost of a roster change within the horizon.
 func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
 	soon := n.Time.Add(horizon)
 	o := outlook{Members: m, found: found, rosters: rosters, soon: soon, ownRoster: m.ownView(soon, m.policy.At(soon))}
@@ -38,6 +38,9 @@ func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
 			member.Doubt = justDisconnected
 		} else {
 			member.Doubt = o.doubtAbout(member.Address, n.Time.Time)
+		}
+		if h := m.heard[member.Address]; h != nil && member.Alive && o.setupDifference(member.Address, h) != "" {
+			n.Mismatched++
 		}
 	}
 	if next := n.Roster.Next; next != nil && !next.Round.After(soon) {
@@ -61,8 +64,14 @@ func (o *outlook) doubtAbout(a signing.Address, now time.Time) string {
 	case h.disconnected:
 		return justDisconnected
 	case h.Status.GetBlockedBy() != "":
-		return "doesn't pass its " + printable(h.Status.GetBlockedBy()) + " check"
-	case !o.sharesRoster(a, h):
+		return "hasn't passed its " + printable(h.Status.GetBlockedBy()) + " check"
+	}
+	return o.setupDifference(a, h)
+}
+
+// setupDifference describes a roster or setting that may keep a member from signing with this node, or returns "".
+func (o *outlook) setupDifference(a signing.Address, h *heartbeat) string {
+	if !o.sharesRoster(a, h) {
 		return "has a different roster"
 	}
 	differing := slices.DeleteFunc(o.differingSettings(h), func(name string) bool {

@@ -32,6 +32,8 @@ type Network struct {
 	Margin   *Margin         `json:"margin,omitempty"` // nil from releases that don't report it
 	// Names has the display name of every named address in the roster, including former and future members.
 	Names roster.Names `json:"names,omitempty"`
+	// Mismatched is the number of members that Margin leaves out because of their roster or settings.
+	Mismatched int `json:"-"`
 	// Verdicts is what Margin, Participation and the problems about prices derive from. See History.Verdicts.
 	Verdicts [][]agreement.Verdict `json:"-"`
 }

@@ -19,8 +19,8 @@ import (
 // These tests compare the safety margin with what happens when a member really stops.
 
 const (
-	timeToShow  = 2 * time.Minute // for a fault
-	drillRounds = 4               // how long each member is stopped
+	timeToShow  = 10 * healthRound // for a fault
+	drillRounds = 4                // how long each member is stopped
 )
 
 // drill is a network with faults, whose members are stopped one by one. The simulation's last node is a former
@@ -304,6 +304,9 @@ func TestMarginAllowsForAnImminentRosterChange(t *testing.T) { //nolint:parallel
 		wantMarginOnAll(n, n.Nodes[:4], 1)
 		simulation.Pass(2 * time.Minute)
 		wantMarginOnAll(n, n.Nodes[:4], 0)
+		if got := gauge(n, n.Nodes[0], "members_mismatched", ""); got != 1 {
+			t.Errorf("got %v mismatched members, want 1", got)
+		}
 		n.Nodes[1].CopyRoster(file)
 		simulation.Pass(time.Minute)
 		wantMargin(n, 0, "roster change")

@@ -143,15 +143,16 @@ func TestDoubtsLowerTheMarginOnlyToZero(t *testing.T) {
 
 func TestMarginRecoversAtOnceUnlessAFaultRecurs(t *testing.T) {
 	t.Parallel()
-	restarted := network("", absent, healthy, absent, healthy)
+	restarted := network("", absent, healthy, absent, healthy, absent, healthy)
 	restarted.Members[3].Started = restarted.Time
 	for name, test := range map[string]struct {
 		n    *members.Network
 		want int
 	}{
-		"one outage":   {network("", absent, absent, absent, healthy), 1},
-		"two outages":  {network("", absent, healthy, outlier, healthy), 0},
-		"two restarts": {restarted, 1},
+		"one outage":     {network("", absent, absent, absent, healthy), 1},
+		"two outages":    {network("", absent, healthy, outlier, healthy), 1},
+		"three outages":  {network("", absent, healthy, outlier, healthy, healthy, absent, healthy), 0},
+		"three restarts": {restarted, 1},
 	} {
 		new(margin.Tracker).AddProblems(test.n)
 		if margin.Summarize(test.n); test.n.Margin.Failures != test.want {

@@ -20,8 +20,9 @@ const (
 	// They need not be consecutive, so an intermittent fault is reported too.
 	persistentRounds = 3
 	recentRounds     = 6
-	// undecidedRounds is how many of the newest rounds may still be waiting for an observation.
-	undecidedRounds = 2
+	// A fault is intermittent after persistentRounds separate outages in intermittentRounds. That finds one in every third
+	// round, even while the two newest rounds are still waiting for an observation.
+	intermittentRounds = 3*persistentRounds + 2
 )
 
 // addParticipation counts the rounds in which each member had a price, and finds its largest current deviation.
@@ -128,14 +129,14 @@ func suspectPairs(n *members.Network) (suspects [][]*agreement.Verdict) {
 	return suspects
 }
 
-// doubtIntermittent doubts each member that has recently failed, recovered and failed again, because its latest round
-// then says little about the next. After a single outage or a restart, one good round is enough.
+// doubtIntermittent doubts each member that keeps failing and recovering, because its latest round then says little
+// about the next. After an occasional outage or a restart, one good round is enough.
 func doubtIntermittent(n *members.Network, suspects [][]*agreement.Verdict) {
 	for i := range n.Members {
 		m := &n.Members[i]
 		for _, verdicts := range suspects {
-			recent := verdicts[:min(len(verdicts), recentRounds+undecidedRounds)]
-			if m.Doubt == "" && countOutages(m, recent) > 1 {
+			recent := verdicts[:min(len(verdicts), intermittentRounds)]
+			if m.Doubt == "" && countOutages(m, recent) >= persistentRounds {
 				m.Doubt = "keeps dropping out of " + string(verdicts[0].Pair)
 			}
 		}

@@ -103,7 +103,7 @@ func formatChecks(checks []health.Check) string {
 	if len(groups) > 0 && b.Len() > 0 {
 		b.WriteString("\nNeeds attention:\n")
 	}
-	for _, group := range slices.Backward(groups) { // the worst last
+	for _, group := range failingLast(groups) {
 		for _, c := range group {
 			finding, _, _ := strings.Cut(c.Detail, "\n\n")
 			writeRow(c.State, c.Name, finding)
@@ -113,4 +113,17 @@ func formatChecks(checks []health.Check) string {
 	fmt.Fprintf(&b, "\n%d ok, %s, %d failing, %d skipped\n",
 		counts[health.OK], global.Plural(counts[health.Warning], "warning"), counts[health.Failing], counts[skipped])
 	return b.String()
+}
+
+// failingLast moves the groups that have a failing check behind the others.
+func failingLast(groups [][]health.Check) [][]health.Check {
+	var warnings, failing [][]health.Check
+	for _, group := range groups {
+		if slices.ContainsFunc(group, func(c health.Check) bool { return c.State == health.Failing }) {
+			failing = append(failing, group)
+		} else {
+			warnings = append(warnings, group)
+		}
+	}
+	return append(warnings, failing...)
 }
