@@ -211,8 +211,8 @@ func TestSingleNodeServesPricesBeforeAndAfterStoring(t *testing.T) { //nolint:pa
 			}
 		}
 		wantServed(false)
-		if _, err := n.PriceAt(t.Context(), "ETH-USD", time.Now()); !errors.Is(err, api.ErrNotFound) {
-			t.Errorf("PriceAt before the first row: error = %v, want ErrNotFound", err)
+		if row, err := n.PriceAt(t.Context(), "ETH-USD", time.Now()); err != nil || row.ID != latest.Proof.ID {
+			t.Errorf("PriceAt before the first row = %s, %v; want the pending price %s", row.ID, err, latest.Proof.ID)
 		}
 		// A non-member stores a different price first. The node must not serve it.
 		strangers := storetest.NewNetwork(t, s.Settings.Network, 1, 1)

@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/past"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -88,7 +89,7 @@ func (n *Node) StoredPrices(ctx context.Context, q store.Query) (store.Page, err
 	return n.prices.List(ctx, q)
 }
 
-// fallbackTimeout is how long Price waits for the database when it can fall back to the journal.
+// fallbackTimeout is how long Price and PriceAt wait for the database when they can fall back to the journal.
 const fallbackTimeout = 2 * time.Second
 
 // Price looks up a price by ID in the database. For a recent price, it falls back to the journal if the
@@ -174,14 +175,96 @@ func (n *Node) roundInJournal(ctx context.Context, round consensus.Round) ([]his
 	return history.FromCertificates(then, certificates, stored, n.now()), nil
 }
 
-// PriceAt returns the stored price for the newest round that began at or before at. It skips rows that
-// weren't signed by their round's quorum. If the node can't tell who the members were for a newer row, it
-// returns an error instead of an older price. If there is no price to return, the error wraps
-// api.ErrNotFound.
+const (
+	// journalTimeout is how long PriceAt waits for the journal.
+	journalTimeout = 2 * time.Second
+	// syncedPeriod is how far back peers fill the gaps in a journal (rule 7.1). GP_ARCHIVE is never shorter.
+	syncedPeriod = 24 * time.Hour
+)
+
+// PriceAt returns the price for the newest round that began at or before at, from the database or the journal. A
+// row that isn't known to be stored has no CreatedTime. PriceAt skips rows that weren't signed by their round's
+// quorum. If the node can't tell who the members were for a newer row, it returns an error instead of an older
+// price. If there is no price to return, the error wraps api.ErrNotFound.
+//
+// If the database or the journal is unavailable and may have a newer price than the other, PriceAt fails. It reads
+// the journal even if ctx is canceled.
 func (n *Node) PriceAt(ctx context.Context, pair price.Pair, at time.Time) (consensus.Row, error) {
+	signed, journalErr := n.signedAt(ctx, pair, at)
+	canFallBack := signed != nil && n.journalSuffices(signed, at)
+	if canFallBack {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, fallbackTimeout)
+		defer cancel()
+	}
+	row, err := n.firstValid(pair, withRow(n.rowsUntil(ctx, pair, at), signed))
+	databaseFailed := err != nil && !errors.Is(err, api.ErrNotFound)
+	if databaseFailed && canFallBack {
+		return *signed, nil
+	}
+	if journalErr != nil && !n.databaseSuffices(&row, at) {
+		return consensus.Row{}, fmt.Errorf("look for a pending price: %w", journalErr)
+	}
+	return row, err
+}
+
+// signedAt returns the journal's price at a time, or nil.
+func (n *Node) signedAt(ctx context.Context, pair price.Pair, at time.Time) (*consensus.Row, error) {
+	if err := n.journal.Stalled(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), journalTimeout)
+	defer cancel()
+	row, err := past.Price(ctx, n.journal, &n.policy, pair, at)
+	if row == nil || !n.namesQuorum(row) {
+		return nil, err
+	}
+	return row, nil
+}
+
+// journalSuffices reports whether the journal's price at a time can be served without the database. A journal has
+// gaps where the node was down for long, so a price from an earlier round must be recent, and still current.
+func (n *Node) journalSuffices(signed *consensus.Row, at time.Time) bool {
+	isCurrent := at.Before(signed.RoundTime.Add(n.policy.LongestPause()))
+	isSynced := n.now().Sub(signed.RoundTime.Time) < syncedPeriod
+	return n.isInRoundOf(signed, at) || isCurrent && isSynced
+}
+
+// databaseSuffices reports whether the database's price at a time, which may be zero, can be served without the
+// journal.
+func (n *Node) databaseSuffices(stored *consensus.Row, at time.Time) bool {
+	return n.isInRoundOf(stored, at) || n.writer.State().Backlog.Stored >= n.policy.RoundAt(at)
+}
+
+func (n *Node) isInRoundOf(row *consensus.Row, at time.Time) bool {
+	return !row.RoundTime.Before(n.policy.RoundAt(at).Start())
+}
+
+// withRow inserts a row from the journal, unless it is nil, into the result of rowsUntil. It follows the stored rows
+// of its own round, which win (rule 4.11), and ends the sequence.
+func withRow(stored iter.Seq2[consensus.Row, error], signed *consensus.Row) iter.Seq2[consensus.Row, error] {
+	if signed == nil {
+		return stored
+	}
+	return func(yield func(consensus.Row, error) bool) {
+		for row, err := range stored {
+			isOlder := err == nil && row.Round() < signed.Round()
+			if isOlder || errors.Is(err, api.ErrNotFound) {
+				break
+			}
+			if !yield(row, err) {
+				return
+			}
+		}
+		yield(*signed, nil)
+	}
+}
+
+// firstValid returns the first of a pair's rows that was signed by its round's quorum.
+func (n *Node) firstValid(pair price.Pair, rows iter.Seq2[consensus.Row, error]) (consensus.Row, error) {
 	signatures := consensus.NewVerifier(func(signing.Address) bool { return true }, 0)
 	var undecided []consensus.Row // rows whose signers may have been members; at most maxPerRound
-	for row, err := range n.rowsUntil(ctx, pair, at) {
+	for row, err := range rows {
 		if err != nil {
 			return consensus.Row{}, err
 		}

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,7 +12,10 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/writer"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -21,7 +25,7 @@ func TestPriceAtAcceptsEarlierRosterOnlyForItsPeriod(t *testing.T) {
 	founder, members := storetest.NewNetwork(t, "write", 1, 1), writeNetwork(t)
 	prices, _ := newStore(t)
 	journal := newTestKeeper(t, members).journal
-	n := &Node{stores: stores{prices: prices}}
+	n := &Node{stores: stores{prices: prices, journal: journal}}
 	n.cfg.Network, n.policy = "write", members.Policy
 	for i, network := range []*storetest.Network{founder, members, members} { // three node starts
 		n.earlier = listsAt(t, journal, &network.Policy, writeRound+consensus.Round(10*i))
@@ -39,12 +43,105 @@ func TestPriceAtAcceptsEarlierRosterOnlyForItsPeriod(t *testing.T) {
 	}
 }
 
-// hangingStore blocks every Price query until it is cancelled.
+// hangingStore blocks every Price and List query until it is cancelled.
 type hangingStore struct{ store.Prices }
 
 func (hangingStore) Price(ctx context.Context, _ signing.Digest) (*consensus.Row, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
+}
+
+func (hangingStore) List(ctx context.Context, _ store.Query) (store.Page, error) {
+	<-ctx.Done()
+	return store.Page{}, ctx.Err()
+}
+
+// The node has nothing in memory, as after a restart. Rounds are numbered from 0, and the request is for round 1000.
+func TestPriceAtCombinesJournalAndDatabase(t *testing.T) {
+	t.Parallel()
+	const (
+		asked       = 1000
+		unavailable = -1
+	)
+	for name, test := range map[string]struct {
+		signed, otherPair, stored   []int
+		databaseHangs, journalFails bool
+		heartbeatRounds             int
+		daysLater                   int
+		want                        int
+		wantStored                  bool
+	}{
+		"pending":                     {signed: []int{999, 1000, 1001}, stored: []int{999}, want: 1000},
+		"empty database":              {signed: []int{1000}, want: 1000},
+		"backlog stored newest first": {signed: []int{1000}, stored: []int{998, 1001}, want: 1000},
+		"unchanged price":             {signed: []int{990, 995}, otherPair: []int{1000}, stored: []int{990}, want: 995},
+		"long unchanged price":        {signed: []int{1, 2}, otherPair: []int{1000}, stored: []int{1}, want: 2},
+		"round missed by the node":    {signed: []int{999}, stored: []int{1000}, want: 1000, wantStored: true},
+		"two certificates":            {signed: []int{1000}, stored: []int{1000}, want: 1000, wantStored: true},
+		"outage":                      {signed: []int{1000}, databaseHangs: true, daysLater: 2, want: 1000},
+		"outage and missed round":     {signed: []int{999}, databaseHangs: true, want: unavailable},
+		"outage and unchanged price":  {signed: []int{995}, databaseHangs: true, heartbeatRounds: 10, want: 995},
+		"outage and gap too old to sync": {
+			signed: []int{995}, databaseHangs: true, heartbeatRounds: 10, daysLater: 2, want: unavailable,
+		},
+		"broken journal":             {stored: []int{1000}, journalFails: true, want: 1000, wantStored: true},
+		"broken journal and backlog": {signed: []int{1000}, stored: []int{999}, journalFails: true, want: unavailable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				network := writeNetwork(t)
+				network.Pairs = []price.Pair{"BTC-USD", "ETH-USD"}
+				round := func(i int) consensus.Round {
+					return network.RoundAt(writeRound.Start().Add(time.Duration(i) * network.Interval))
+				}
+				k := newTestKeeper(t, network)
+				for pair, rounds := range map[price.Pair][]int{"ETH-USD": test.signed, "BTC-USD": test.otherPair} {
+					for _, i := range rounds {
+						c := network.Certify(t, round(i), 1, pair)
+						if _, err := k.keepWithQuorum(t.Context(), []*consensus.Certificate{c}); err != nil {
+							t.Fatal(err)
+						}
+					}
+				}
+				prices, _ := newStore(t)
+				for _, i := range test.stored {
+					if _, err := prices.Insert(t.Context(), storetest.Rows(network.Certify(t, round(i), 2), "write")); err != nil {
+						t.Fatal(err)
+					}
+				}
+				at := round(asked).Start().Add(network.Interval / 2)
+				n := &Node{stores: stores{journal: k.journal, prices: prices}, writer: writer.New(writer.Config{})}
+				n.cfg.Network, n.policy = "write", network.Policy
+				n.now = func() time.Time { return at.AddDate(0, 0, test.daysLater) }
+				if test.heartbeatRounds > 0 {
+					n.policy.DeviationThreshold = 1
+					n.policy.Heartbeat = time.Duration(test.heartbeatRounds) * network.Interval
+				}
+				if test.databaseHangs {
+					n.prices = hangingStore{}
+				}
+				if test.journalFails {
+					_ = k.journal.Close()
+				}
+
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+				defer cancel()
+				row, err := n.PriceAt(ctx, "ETH-USD", at)
+				if test.want == unavailable {
+					if err == nil || errors.Is(err, api.ErrNotFound) {
+						t.Errorf("PriceAt = round %d, %v; want a temporary error", row.Round(), err)
+					}
+					return
+				}
+				stored := !row.CreatedTime.IsZero()
+				if err != nil || row.Round() != round(test.want) || stored != test.wantStored {
+					t.Errorf("PriceAt = round %d, stored %t, %v; want round %d, stored %t",
+						row.Round(), stored, err, round(test.want), test.wantStored)
+				}
+			})
+		})
+	}
 }
 
 func TestRecentPriceIsServedWhileDatabaseHangs(t *testing.T) {
@@ -90,7 +187,7 @@ func TestPriceAtReportsUnreadableRows(t *testing.T) {
 	if _, err := db.ExecContext(t.Context(), "UPDATE prices SET lowest = ''"); err != nil {
 		t.Fatal(err)
 	}
-	n := &Node{stores: stores{prices: prices}}
+	n := &Node{stores: stores{prices: prices, journal: newTestKeeper(t, network).journal}}
 	n.cfg.Network = "write"
 	n.policy = network.Policy
 	_, err = n.PriceAt(t.Context(), "ETH-USD", writeRound.Start())

@@ -54,7 +54,7 @@ func TestPriceAtStopsAtUnknownSignersBeforeFirstStart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	n := &Node{stores: stores{prices: prices}}
+	n := &Node{stores: stores{prices: prices, journal: newTestKeeper(t, present).journal}}
 	n.earlier = listsAt(t, newTestKeeper(t, present).journal, &present.Policy, writeRound+2)
 	n.cfg.Network = "write"
 	n.policy = present.Policy

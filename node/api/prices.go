@@ -59,23 +59,45 @@ func pairOrDefault(n Node, requested price.Pair) price.Pair {
 	return cmp.Or(requested, AsSeriesNode(n).Pairs()[0])
 }
 
-// priceAtTime looks up a historical price in the database.
+// priceAtTime looks up a historical price, which may still be pending.
 func priceAtTime(ctx context.Context, n Node, r *request) (Latest, error) {
-	if err := r.acquire(ctx, r.queues.store); err != nil {
-		return Latest{}, err
-	}
 	policy := n.Policy()
-	row, err := n.PriceAt(ctx, r.pair, r.at)
+	row, err := rowAtTime(ctx, n, r)
 	if err != nil {
 		return Latest{}, err
 	}
 	latest := history.LatestOf(&policy, row, r.at)
-	latest.Stored = true
+	latest.Stored = !row.CreatedTime.IsZero()
 	result := Latest{Latest: latest, Source: sourceLabel(n.Recorded())}
 	if r.verify {
 		result.Verified = verifyRow(newVerifier(n), &row)
 	}
 	return result, nil
+}
+
+// storePatience is how long rowAtTime queues for the database before it tries the journal alone.
+const storePatience = time.Second
+
+// rowAtTime calls Node.PriceAt. A database that hangs fills its queue, which must not hide the journal's prices.
+func rowAtTime(ctx context.Context, n Node, r *request) (consensus.Row, error) {
+	patience, cancel := context.WithTimeout(ctx, storePatience)
+	err := r.acquire(patience, r.queues.store)
+	cancel()
+	if err == nil {
+		return n.PriceAt(ctx, r.pair, r.at)
+	}
+
+	if err := r.acquire(ctx, r.queues.journal); err != nil {
+		return consensus.Row{}, err
+	}
+	if row, err := n.PriceAt(patience, r.pair, r.at); err == nil { // a canceled context excludes the database
+		return row, nil
+	}
+
+	if err := r.acquire(ctx, r.queues.store); err != nil {
+		return consensus.Row{}, err
+	}
+	return n.PriceAt(ctx, r.pair, r.at)
 }
 
 // Prices is the response from /v1/prices, sorted newest first.

@@ -124,6 +124,31 @@ func TestHangingDatabaseBlocksOnlyItsOwnRequests(t *testing.T) {
 	}
 }
 
+// pendingNode has the requested price in its journal.
+type pendingNode struct{ *databaseNode }
+
+func (n pendingNode) PriceAt(context.Context, price.Pair, time.Time) (consensus.Row, error) {
+	row := n.rows[0]
+	row.CreatedTime = consensus.Time{}
+	return row, nil
+}
+
+func TestPendingPriceIsServedWhileDatabaseQueueIsFull(t *testing.T) {
+	t.Parallel()
+	node := pendingNode{&databaseNode{fake: newFake(t), store: database{hangs: true}}}
+	runVirtual(t, node, func(t *testing.T, p *pipeListener) {
+		crowd(t, p, []string{"/v1/prices"})
+		began := time.Now()
+		resp := p.get(t.Context(), t, "/v1/prices/latest?at=1767356000")
+		defer resp.Body.Close()
+		body, _ := io.ReadAll(resp.Body)
+		if waited := time.Since(began); waited > time.Second || !strings.Contains(string(body), `"stored":false`) {
+			t.Errorf("got %s after %s, want a pending price within a second", body, waited)
+		}
+		<-time.After(time.Minute) // let the queued requests finish
+	})
+}
+
 // crowd sends more requests for each path than any queue holds. All of them must end with 503.
 func crowd(t *testing.T, p *pipeListener, paths []string) {
 	for _, path := range paths {

@@ -39,7 +39,8 @@ func PricesCommand(env *cli.Env) *cobra.Command {
 		Short: "List stored prices, newest first",
 		Long: `List stored prices, newest first, from the database or from a running node.
 The --json and --csv formats include signatures and proofs, so you can check
-them with 'gossip-price verify'.`,
+them with 'gossip-price verify'. With --url, --at also finds prices that are
+signed but not stored yet.`,
 		Example: `  gossip-price prices
   gossip-price prices --follow --pair ETH-USD
   gossip-price prices --at 2026-11-27T18:34:00Z
@@ -75,10 +76,13 @@ func (p *pricesFlags) register(c *cobra.Command) {
 	c.MarkFlagsMutuallyExclusive("at", "from", "since")
 	c.MarkFlagsMutuallyExclusive("at", "to")
 	c.MarkFlagsMutuallyExclusive("follow", "all", "at", "to")
-	c.MarkFlagsMutuallyExclusive("url", "follow")
 }
 
 func runPrices(env *cli.Env, c *cobra.Command, flags *pricesFlags) error {
+	if c.Flags().Changed("url") && flags.follow {
+		return fmt.Errorf("%w: --follow reads the database, so it can't be used with --url; "+
+			"to follow a node, run: curl -N URL/v1/stream", global.ErrUsage)
+	}
 	l, err := newListing(env, flags, c.Flags().Changed("limit"))
 	if err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
@@ -136,10 +140,42 @@ func (l *listing) run(ctx context.Context, prices store.Lister) error {
 		return l.followRows(ctx, prices)
 	}
 	if l.at != nil {
-		if err := l.selectRound(ctx, prices); err != nil {
-			return err
-		}
+		return l.writeRound(ctx, prices)
 	}
+	return l.writeStored(ctx, prices)
+}
+
+// writeRound writes the last round that started at or before l.at. Only a node knows its pending prices.
+func (l *listing) writeRound(ctx context.Context, prices store.Lister) error {
+	if node, isNode := prices.(nodeAPI); isNode {
+		pending, err := pendingRound(ctx, node, l.query.Pair, *l.at)
+		if err != nil { // a proxy may serve only the stored prices
+			fmt.Fprintf(l.notes, "warning: cannot check for pending prices, so this result may change: %v\n", err)
+		}
+		if len(pending) > 0 {
+			fmt.Fprintln(l.notes, "this round is signed, but not confirmed to be in the database")
+			return l.out.Write(pending[:min(len(pending), l.limit)])
+		}
+	} else if err := l.noteEndOfDatabase(ctx, prices); err != nil {
+		return err
+	}
+	if err := l.selectRound(ctx, prices); err != nil {
+		return err
+	}
+	return l.writeStored(ctx, prices)
+}
+
+// noteEndOfDatabase prints a notice if the database has no round at or after l.at.
+func (l *listing) noteEndOfDatabase(ctx context.Context, prices store.Lister) error {
+	later, err := prices.List(ctx, store.Query{Since: l.at.Truncate(time.Second), Limit: 1})
+	if err == nil && len(later.Rows) == 0 {
+		fmt.Fprintln(l.notes, "the database has no later round yet, so this result may change; "+
+			"to include pending prices, query a node with --url")
+	}
+	return err
+}
+
+func (l *listing) writeStored(ctx context.Context, prices store.Lister) error {
 	read, err := readPages(ctx, prices, l.query, l.limit, l.out.Write)
 	if err != nil {
 		return err
