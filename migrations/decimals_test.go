@@ -125,9 +125,11 @@ func insertPrice(t *testing.T, address string) {
 func decimalsReleasedTableKept(t *testing.T, address string) {
 	createReleased(t, address)
 	before := describeSchema(t, address)
-	if statements := apply(t, address); len(statements) > 0 {
-		t.Errorf("ran %q, want nothing", statements)
+	if statements := apply(t, address); len(statements) != 2 {
+		t.Errorf("ran %q, want only the vacuum settings and the index for candles", statements)
 	}
+	do(t, address, "DROP INDEX prices_candles; "+
+		"ALTER TABLE prices RESET (autovacuum_vacuum_insert_scale_factor, autovacuum_vacuum_insert_threshold)")
 	if after := describeSchema(t, address); after != before {
 		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
 	}
@@ -139,6 +141,7 @@ func decimalsReleasedTableKept(t *testing.T, address string) {
 
 func decimalsRoundTrip(t *testing.T, address string) {
 	createReleased(t, address)
+	apply(t, address)
 	insertPrice(t, address)
 	before := describeSchema(t, address)
 	const long = "3192.430000000000000000"
@@ -172,6 +175,7 @@ func decimalsRoundTrip(t *testing.T, address string) {
 // check, and can be converted either way.
 func decimalsAlteredManually(t *testing.T, address string) {
 	createReleased(t, address)
+	apply(t, address)
 	insertPrice(t, address)
 	do(t, address, "ALTER TABLE prices ALTER price TYPE numeric")
 	if statements := apply(t, address); len(statements) != 1 || !strings.Contains(statements[0], "prices_digits") {
@@ -286,6 +290,7 @@ func decimalsDigitLimits(t *testing.T, address string) {
 // decimalsViews checks that typical views survive, with their owners, privileges and comments.
 func decimalsViews(t *testing.T, address string) {
 	createReleased(t, address)
+	apply(t, address)
 	insertPrice(t, address)
 	suffix := strings.TrimPrefix(queryValue(t, address, "SELECT current_database()"), "gossip_price_test_")
 	do(t, address, strings.ReplaceAll(`
@@ -321,6 +326,7 @@ func decimalsViews(t *testing.T, address string) {
 // decimalsUserObjects covers the objects that Postgres carries over by itself.
 func decimalsUserObjects(t *testing.T, address string) {
 	createReleased(t, address)
+	apply(t, address)
 	insertPrice(t, address)
 	do(t, address, `
 		CREATE INDEX mine ON prices (price) WHERE lowest > 1; CREATE INDEX mine_too ON prices ((price * 2)); COMMENT ON INDEX mine IS 'mine';

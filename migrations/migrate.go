@@ -7,6 +7,7 @@
 package migrations
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	_ "embed"
@@ -35,6 +36,8 @@ const (
 	lockKey = 0x676f737369702d70
 	// lockTimeout limits the wait for the advisory lock and for each table lock.
 	lockTimeout = time.Minute
+	// lockRetry is the delay between attempts to take the advisory lock.
+	lockRetry = 100 * time.Millisecond
 )
 
 // Options configures Run.
@@ -61,7 +64,8 @@ type Options struct {
 //
 // Run uses a single transaction and returns the SQL statements it executed, with passwords redacted. It
 // returns none if the database is up to date. Concurrent migrations are safe: one runs while the others wait
-// for up to a minute.
+// for up to a minute. Indexes on a large table are built after the transaction, while inserts continue. If that
+// is interrupted, the next Run finishes them.
 //
 // With o.PlanOnly, Run changes nothing and takes no lock that blocks readers or writers. It reports the objects
 // that would block a conversion, but not the settings, which only the conversion finds.
@@ -95,11 +99,14 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	}
 	db := stdlib.OpenDB(*config.ConnConfig)
 	defer func() { err = errors.Join(err, db.Close()) }()
-	// At a stricter isolation level, the transaction would see the tables as they were before it waited for the
-	// advisory lock.
-	tx, err := db.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
+	conn, err := db.Conn(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("connect to database: %w", err)
+	}
+	defer func() { _ = conn.Close() }() // fails only if a canceled transaction has closed it
+	tx, err := begin(ctx, conn)
+	if err != nil {
+		return nil, err
 	}
 	defer func() { _ = tx.Rollback() }() // no-op after a commit
 	if err := prepare(ctx, tx, config.ConnConfig.RuntimeParams["search_path"]); err != nil {
@@ -116,7 +123,7 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 		return nil, err
 	}
 	if m.dry && strings.Contains(strings.Join(m.ran, " "), "ADD COLUMN") {
-		return append(m.ran, "-- privileges and conversions can be planned once the new columns exist"), nil
+		return append(m.ran, "-- indexes, privileges and conversions can be planned once the new columns exist"), nil
 	}
 	if o.NodeURL != "" {
 		ran, err := nodes.Apply(ctx, tx)
@@ -136,11 +143,63 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if err := m.grantToNodes(ctx); err != nil {
 		return nil, err
 	}
-	return m.ran, grants.AddPasswordHint(m.finish(o.PlanOnly), m.ran...)
+	return m.indexAndFinish(ctx, conn, o.PlanOnly)
 }
 
-// prepare configures the transaction and waits for any other migration to finish. searchPath comes from the
-// URL and may be empty. It is set again here because a connection pooler may drop startup parameters.
+// indexAndFinish adds the missing indexes and the vacuum settings that they need, ends the transaction, and returns
+// all statements.
+func (m *migration) indexAndFinish(ctx context.Context, conn *sql.Conn, planOnly bool) ([]string, error) {
+	if err := m.tuneVacuum(ctx); err != nil {
+		return nil, err
+	}
+	later, err := m.addIndexes(ctx, conn, m.indexes)
+	if err != nil {
+		return nil, explainDeniedIndex(err)
+	}
+	if planOnly || len(later) == 0 {
+		return append(m.ran, later...), grants.AddPasswordHint(m.finish(planOnly), m.ran...)
+	}
+	if err := m.keepSession(ctx); err != nil {
+		return nil, err
+	}
+	if err := m.finish(false); err != nil {
+		return nil, grants.AddPasswordHint(err, m.ran...)
+	}
+	err = m.buildConcurrently(ctx, conn, later)
+	return m.ran, explainDeniedIndex(err)
+}
+
+func explainDeniedIndex(err error) error {
+	if grants.Denied(err) {
+		return fmt.Errorf("%w; %s, with the CREATE privilege on their schema", err, ownerHint)
+	}
+	return err
+}
+
+// begin starts a transaction that holds the migration lock. It waits for the lock outside of any transaction, because
+// the other migration's concurrent index build would wait for that transaction in turn.
+func begin(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
+	for deadline := time.Now().Add(lockTimeout); time.Now().Before(deadline); global.Wait(ctx, lockRetry) {
+		// At a stricter isolation level, the transaction would see the tables as they were before it got its locks.
+		tx, err := conn.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
+		if err != nil {
+			return nil, fmt.Errorf("connect to database: %w", err)
+		}
+		var locked bool
+		err = tx.QueryRowContext(ctx, fmt.Sprintf("SELECT pg_try_advisory_xact_lock(%d)", lockKey)).Scan(&locked)
+		if locked {
+			return tx, nil
+		}
+		if err := cmp.Or(err, tx.Rollback()); err != nil {
+			return nil, fmt.Errorf("acquire migration lock: %w", err)
+		}
+	}
+	return nil, errors.New("acquire migration lock: gave up because another migration is running on this database; " +
+		"nothing was changed, try again later")
+}
+
+// prepare configures the transaction. searchPath comes from the URL and may be empty. It is set again here
+// because a connection pooler may drop startup parameters.
 func prepare(ctx context.Context, tx *sql.Tx, searchPath string) error {
 	if searchPath != "" {
 		if _, err := tx.ExecContext(ctx, "SELECT set_config('search_path', $1, true)", searchPath); err != nil {
@@ -166,9 +225,6 @@ func prepare(ctx context.Context, tx *sql.Tx, searchPath string) error {
 		if _, err := tx.ExecContext(ctx, statement); err != nil {
 			return fmt.Errorf("run %q: %w", statement, err)
 		}
-	}
-	if _, err := tx.ExecContext(ctx, fmt.Sprintf("SELECT pg_advisory_xact_lock(%d)", lockKey)); err != nil {
-		return fmt.Errorf("acquire migration lock: %w", explainLockTimeout(err, migrationRunning))
 	}
 	return nil
 }

@@ -20,6 +20,9 @@ type migration struct {
 	dry      bool // only record the statements
 	progress func(statement string, running time.Duration)
 	ran      []string
+
+	indexes   []index // those that migrateSchema left to addIndexes
+	converted bool    // a conversion has locked the table
 }
 
 // run executes and records a statement.
@@ -37,7 +40,7 @@ func (m *migration) execute(ctx context.Context, statement string) error {
 	_, err := m.tx.ExecContext(ctx, statement)
 	stop()
 	if err != nil {
-		return fmt.Errorf("run %q: %w", statement, explainLockTimeout(err, tableInUse))
+		return fmt.Errorf("run %q: %w", statement, explainLockTimeout(err))
 	}
 	m.ran = append(m.ran, statement)
 	return nil
@@ -53,19 +56,14 @@ func (m *migration) runAll(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-// The causes of a lock timeout.
-const (
-	migrationRunning = "another migration is running on this database"
-	tableInUse       = "another session, such as a long query or pg_dump, is using the table"
-)
-
 // explainLockTimeout adds the cause and the remedy to a lock timeout. Other errors are returned unchanged.
-func explainLockTimeout(err error, cause string) error {
+func explainLockTimeout(err error) error {
 	pgErr, is := errors.AsType[*pgconn.PgError](err)
 	if !is || pgErr.Code != lockNotAvailable {
 		return err
 	}
-	return fmt.Errorf("%w; gave up because %s; nothing was changed, try again later", err, cause)
+	return fmt.Errorf("%w; gave up because another session, such as a long query or pg_dump, is using the table; "+
+		"nothing was changed, try again later", err)
 }
 
 // finish commits the transaction, or rolls it back for a plan.

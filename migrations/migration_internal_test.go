@@ -36,16 +36,11 @@ func TestProgressReportsBackOffAndStop(t *testing.T) {
 func TestLockTimeoutErrorNamesTheCause(t *testing.T) {
 	t.Parallel()
 	timeout := &pgconn.PgError{Code: lockNotAvailable}
-	for cause, want := range map[string]string{
-		migrationRunning: "another migration",
-		tableInUse:       "another session",
-	} {
-		if err := explainLockTimeout(timeout, cause); !errors.Is(err, timeout) || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
+	if err := explainLockTimeout(timeout); !errors.Is(err, timeout) || !strings.Contains(err.Error(), "another session") {
+		t.Errorf("got %v, want it to mention another session", err)
 	}
 	other := &pgconn.PgError{Code: "42501"}
-	if err := explainLockTimeout(other, tableInUse); err.Error() != other.Error() {
+	if err := explainLockTimeout(other); err.Error() != other.Error() {
 		t.Errorf("got %v, want the unrelated error %v unchanged", err, other)
 	}
 }

@@ -355,7 +355,7 @@ func partitionStorageParameters(t *testing.T, owner, node string) {
 	do(t, owner, "ALTER TABLE prices SET (autovacuum_analyze_scale_factor = 0.01)")
 	partitionByMonth(t, owner, node)
 	name := storeRound(t, owner, node, time.Date(2025, 3, 1, 0, 0, 0, 0, time.UTC))
-	if got := queryValue(t, owner, "SELECT reloptions FROM pg_class WHERE relname = '"+name+"'"); got != "{autovacuum_analyze_scale_factor=0.01}" {
+	if got := queryValue(t, owner, "SELECT reloptions FROM pg_class WHERE relname = '"+name+"'"); !strings.Contains(got, "autovacuum_analyze_scale_factor=0.01") {
 		t.Errorf("the storage parameters of a new partition are %q, want autovacuum_analyze_scale_factor=0.01", got)
 	}
 }

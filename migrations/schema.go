@@ -49,6 +49,9 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 			"create the schema, or grant USAGE on it", user.String)
 	}
 	wanted.Name = name.String
+	if m.indexes, err = m.missingIndexes(ctx, driver, wanted); err != nil {
+		return err
+	}
 	changes, err := additions(ctx, driver, wanted)
 	if err != nil {
 		return err

@@ -113,6 +113,12 @@ table "prices" {
   index "prices_pair" {
     columns = [column.network, column.pair, column.round_time]
   }
+  # Serves candles without reading the table, where each price of a pair is on another page. It omits id and
+  # created_time, which would double its size.
+  index "prices_candles" {
+    columns = [column.network, column.pair, column.round_time]
+    include = [column.price, column.lowest, column.highest]
+  }
   # Lets readers tail the table in insertion order, resuming from the last created_time and id.
   index "prices_created_time" {
     columns = [column.created_time, column.id]

@@ -205,8 +205,8 @@ func partition(t *testing.T, address string) {
 
 func partitions(t *testing.T, address string) {
 	partition(t, address)
-	if statements := apply(t, address); len(statements) != 3 { // the indexes
-		t.Errorf("ran %q, want 3 statements", statements)
+	if statements := apply(t, address); len(statements) != 5 { // the vacuum settings and the indexes
+		t.Errorf("ran %q, want 5 statements", statements)
 	}
 	if again := apply(t, address); len(again) > 0 {
 		t.Errorf("a second run executed %q, want nothing", again)

@@ -98,6 +98,30 @@ func TestQueriesSkipUnrelatedHistory(t *testing.T) {
 	}
 }
 
+func TestCandlesReadOnlyTheirIndex(t *testing.T) {
+	t.Parallel()
+	postgres := postgrestest.Start(t).Database(t)
+	if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: postgres}); err != nil {
+		t.Fatal(err)
+	}
+	run(t, postgres, fmt.Sprintf(historySQL, network))
+	run(t, postgres, "CHECKPOINT") // a vacuum skips rows whose commit is not flushed yet
+	run(t, postgres, "VACUUM prices")
+	for address, want := range map[string]string{
+		postgres: "Index Only Scan Backward using prices_candles",
+		"sqlite:" + filepath.Join(t.TempDir(), "prices.db"): "COVERING INDEX prices_candles",
+	} {
+		prices := openPrices(t, address)
+		var plan string
+		store.Explain(prices, func(line string) { plan += line + "\n" })
+		series := store.NewSeries(prices, network, store.Pace{Interval: time.Hour}, time.Now)
+		_, err := series.Candles(t.Context(), store.CandleQuery{Pair: "ETH-USD", Every: time.Hour, Limit: 1})
+		if err != nil || !strings.Contains(plan, want) || strings.Contains(plan, "B-TREE") {
+			t.Errorf("got this plan (error: %v), want %s:\n%s", err, want, plan)
+		}
+	}
+}
+
 // SQLite has no statistics, so its plans don't depend on the rows.
 func TestSQLiteQueriesSearchAnIndex(t *testing.T) {
 	t.Parallel()

@@ -154,8 +154,8 @@ func (q *Query) conditions() (whereClause, error) {
 		where.add("network || '' = #", q.Network)
 		where.add("created_time >= #", timeText(q.Created))
 	case q.Pair != "" && q.Step == 0:
-		// Only prices_pair has this order. Left to choose, Postgres may search prices_round_time, through all rows
-		// since the pair's last price. With = instead of a list, it would drop network from the order.
+		// Only prices_pair and prices_candles have this order. Left to choose, Postgres may search prices_round_time,
+		// through all rows since the pair's last price. With = instead of a list, it would drop network from the order.
 		where.add("network IN (#, $1)", q.Network)
 		where.newestFirst = "network DESC, round_time DESC"
 	default:

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -104,13 +105,13 @@ func (s *Series) readRounds(ctx context.Context, q Query) ([]pricedRound, time.T
 	q.Network = s.network
 	var rounds []pricedRound
 	reached := q.Until
-	more, err := s.visitRowsWithoutProofs(ctx, q, func(row *consensus.Row) {
-		at := row.RoundTime.Time
-		if at.Before(reached) && !at.Before(q.Since) { // use only the first row of each round
-			rounds = append(rounds, pricedRound{Point{at, row.Price}, row.Lowest, row.Highest})
-			reached = at
+	rows, more, err := s.listWithoutProofs(ctx, q)
+	for _, row := range rows {
+		if row.Time.Before(reached) && !row.Time.Before(q.Since) { // use only the first row of each round
+			rounds = append(rounds, row)
+			reached = row.Time
 		}
-	})
+	}
 	switch {
 	case err != nil:
 		return nil, time.Time{}, err
@@ -123,34 +124,73 @@ func (s *Series) readRounds(ctx context.Context, q Query) ([]pricedRound, time.T
 	return rounds, reached, nil
 }
 
-// visitRowsWithoutProofs is a faster List that selects only the columns that candles need. It reports whether
-// it reached the limit.
-func (s *Series) visitRowsWithoutProofs(
-	ctx context.Context, q Query, visit func(*consensus.Row),
-) (bool, error) {
+func pricedRoundOf(row *consensus.Row) pricedRound {
+	return pricedRound{Point{row.RoundTime.Time, row.Price}, row.Lowest, row.Highest}
+}
+
+// listWithoutProofs is a faster List that selects only the columns that candles need. The first row of each round is
+// the one to use. more is true if it reached the limit.
+func (s *Series) listWithoutProofs(ctx context.Context, q Query) (rows []pricedRound, more bool, err error) {
 	if s.db == nil {
 		page, err := s.lister.List(ctx, q)
 		for i := range page.Rows {
-			visit(&page.Rows[i])
+			rows = append(rows, pricedRoundOf(&page.Rows[i]))
 		}
-		return page.Next != "", err
+		return rows, page.Next != "", err
 	}
 	where, err := q.conditions()
 	if err != nil {
-		return false, err
+		return nil, false, err
 	}
+	// This reads only the index prices_candles, which doesn't have the columns that order the rows of one round.
+	rows, more, err = s.selectRounds(ctx, q, where, where.newestFirst)
+	if err != nil {
+		return nil, false, err
+	}
+	return rows, more, s.breakTies(ctx, q, rows, more)
+}
+
+// breakTies rereads the rounds that may have several rows, and puts the row to use first. If more is true, the limit
+// may have cut off rows of the last round.
+func (s *Series) breakTies(ctx context.Context, q Query, rows []pricedRound, more bool) error {
+	firstOf := map[string]*pricedRound{} // by the round's time
+	for i := len(rows) - 1; i >= 0; i-- {
+		isLast := i == len(rows)-1
+		if isLast && more || !isLast && rows[i].Time.Equal(rows[i+1].Time) {
+			firstOf[timeText(rows[i].Time)] = &rows[i]
+		}
+	}
+	if len(firstOf) == 0 {
+		return nil
+	}
+	var where whereClause
+	where.add("network = # AND pair = #", q.Network, string(q.Pair))
+	where.add("round_time IN ('" + strings.Join(slices.Sorted(maps.Keys(firstOf)), "', '") + "')")
+	ordered, _, err := s.selectRounds(ctx, q, where, "round_time DESC, created_time, id")
+	for _, row := range slices.Backward(ordered) {
+		if first := firstOf[timeText(row.Time)]; first != nil {
+			*first = row
+		}
+	}
+	return err
+}
+
+// selectRounds selects up to q.Limit rows. It skips unreadable ones, which List reports.
+func (s *Series) selectRounds(
+	ctx context.Context, q Query, where whereClause, order string,
+) (rows []pricedRound, more bool, err error) {
 	selected := columns.Named("round_time", "price", "lowest", "highest")
-	text := fmt.Sprintf("SELECT %s FROM prices WHERE %s ORDER BY %s, created_time, id LIMIT %d",
-		selectList(s.db, selected), strings.Join(where.texts, " AND "), where.newestFirst, q.Limit)
+	text := fmt.Sprintf("SELECT %s FROM prices WHERE %s ORDER BY %s LIMIT %d",
+		selectList(s.db, selected), strings.Join(where.texts, " AND "), order, q.Limit)
 	entries := 0
 	err = s.db.read(ctx, q, statement{text: text, arguments: where.arguments}, func(values [][]byte) error {
 		entries++
-		if row, err := selected.Decode(values); err == nil { // skip unreadable rows; List reports them
-			visit(row)
+		if row, err := selected.Decode(values); err == nil {
+			rows = append(rows, pricedRoundOf(row))
 		}
 		return nil
 	})
-	return entries == q.Limit, err
+	return rows, entries == q.Limit, err
 }
 
 // maxNames limits the results of Networks and Pairs.

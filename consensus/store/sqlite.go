@@ -73,7 +73,7 @@ func openSQLite(ctx context.Context, path string) (database, error) {
 		}
 	}
 	if err := disk.Do(ctx, open, closeAbandoned); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", path, explainCorruption(err))
 	}
 	return s, nil
 }
@@ -87,6 +87,7 @@ func openSQLiteWhenFree(ctx context.Context, path string) (*sqliteFile, error) {
 			db.SetMaxOpenConns(maxConns)
 			opened, _ := os.Stat(path) // on failure, checkSameFile reports the error later
 			s := &sqliteFile{db: db, path: path, opened: opened, queue: disk.NewQueue(maxConns)}
+			s.addCandleIndex(ctx)
 			s.checkpoint(ctx) // the WAL may contain new tables, or rows from a node that was killed
 			return s, nil
 		}
@@ -97,6 +98,28 @@ func openSQLiteWhenFree(ctx context.Context, path string) (*sqliteFile, error) {
 			return nil, err
 		}
 	}
+}
+
+// maxIndexedAtOpen is the largest file, in bytes, that addCandleIndex changes. Building an index delays the node's
+// start, blocks other writers and sorts in memory, so docs/guides/database.md leaves larger files to the operator.
+const maxIndexedAtOpen = 256 << 20
+
+// addCandleIndex adds the twin of prices_candles in schema.hcl. Every release works with or without that index, so it
+// has no schema version, and after a failure, such as a full disk, the next start tries again.
+func (s *sqliteFile) addCandleIndex(ctx context.Context) {
+	if s.opened != nil && s.opened.Size() <= maxIndexedAtOpen {
+		_, _ = s.db.ExecContext(ctx,
+			"CREATE INDEX IF NOT EXISTS prices_candles ON prices (network, pair, round_time, price, lowest, highest)")
+	}
+}
+
+// explainCorruption adds the remedy to an error from a corrupt file. Other errors are returned unchanged.
+func explainCorruption(err error) error {
+	if !file.HasCode(err, sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB) {
+		return err
+	}
+	return fmt.Errorf("%w; if this is the right file, stop the node, move the file away with its -wal and -shm files, "+
+		"and restore a backup or copy a peer's prices with gossip-price mirror", err)
 }
 
 func (s *sqliteFile) query(ctx context.Context, st statement, visit visitor) error {
@@ -114,7 +137,7 @@ func (s *sqliteFile) query(ctx context.Context, st statement, visit visitor) err
 		return err
 	}})
 	if err != nil {
-		return err
+		return explainCorruption(err)
 	}
 	return rows.each(visit)
 }
@@ -187,7 +210,7 @@ func (r *sqliteReader) query(ctx context.Context, st statement, visit visitor) e
 		})
 	}})
 	if err != nil {
-		return fmt.Errorf("%s: %w", r.path, err)
+		return fmt.Errorf("%s: %w", r.path, explainCorruption(err))
 	}
 	return rows.each(visit)
 }

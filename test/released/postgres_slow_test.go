@@ -31,19 +31,19 @@ func TestReleasedPostgresDatabaseStaysUsable(t *testing.T) {
 	})
 }
 
-// TestPartitionedTableStaysUsable restores a table that the release partitioned by month. Today's migration at most
-// updates the function, the rows keep their values, and a node role can insert into a month that has no partition yet.
+// TestPartitionedTableStaysUsable restores a table that the release partitioned by month. Today's migration doesn't
+// rewrite it, the rows keep their values, and a node role can insert into a month that has no partition yet.
 func TestPartitionedTableStaysUsable(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
 		owner, connection := r.restoreDatabase(t, "partitioned/postgres.sql")
 		statements, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner})
+		changes := []string{"CREATE OR REPLACE FUNCTION", "autovacuum_vacuum_insert", `CREATE INDEX "prices_candles"`}
 		if r.since(fifthRelease) { // it has today's function
-			if err != nil || len(statements) > 0 {
-				t.Errorf("the migration ran %q (error: %v), want no statements", statements, err)
-			}
-		} else if err != nil || len(statements) != 1 || !strings.HasPrefix(statements[0], "CREATE OR REPLACE FUNCTION") {
-			t.Errorf("the migration ran %q (error: %v), want it to replace the function", statements, err)
+			changes = changes[1:]
+		}
+		if err != nil || !slices.EqualFunc(statements, changes, strings.Contains) {
+			t.Errorf("the migration ran %q (error: %v), want one statement with each of %q", statements, err, changes)
 		}
 		login := strings.Replace(owner, "postgres@", "released_node1:password@", 1)
 		list := []string{"prices", "--all", "--json", "--network", cluster.Network, "--database", login}

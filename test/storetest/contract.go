@@ -31,7 +31,7 @@ func Run(t *testing.T, fresh func(t *testing.T) string, exec func(t *testing.T, 
 		"empty": empty, "exact": exact, "insert": insert, "rejected": rejected, "list": list, "two rows": twoRows,
 		"read": read, "unreadable rows": unreadableRows, "follow": follow, "several writers": severalWriters, "cancelled": canceled,
 		"many rounds": manyRounds, "crowded slot": crowdedSlot,
-		"candles": candles, "late row": lateRow, "tickers": tickers,
+		"candles": candles, "late row": lateRow, "tied rounds": tiedRounds, "tickers": tickers,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -124,6 +124,24 @@ func candles(t *testing.T, prices store.Prices, exec func(string)) {
 	}
 }
 
+// tiedRounds checks that candles use each round's first stored row, wherever a batch of rows ends. That row is in the
+// middle both by price and by insertion order, so no index finds it first.
+func tiedRounds(t *testing.T, prices store.Prices, exec func(string)) {
+	rows := []consensus.Row{Unsigned(t, network, "ETH-USD", monday(200*time.Second), "200")}
+	for _, decimal := range []string{"100", "200", "300"} {
+		for i := range 200 {
+			rows = append(rows, Unsigned(t, network, "ETH-USD", monday(time.Duration(i)*time.Second), decimal))
+		}
+		mustInsert(t, prices, rows)
+		rows = nil
+	}
+	exec("UPDATE prices SET created_time = '2025-11-25T00:00:00.000Z' WHERE price = '200'")
+	const want = "Mon 00:00 200 200 200 200 201 200"
+	if got := candleLines(t, seriesOf(prices, time.Second, 0), store.CandleQuery{Every: time.Hour}); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 // lateRow checks that a late row invalidates cached candles. The range is long enough to be cached.
 func lateRow(t *testing.T, prices store.Prices, exec func(string)) {
 	var rows []consensus.Row

@@ -29,7 +29,9 @@ it as the database owner. If GP_NODEDATABASEURL is set, migrate also creates the
 role in that URL, or updates its password. SQLite needs no migration.
 
 A regular migration never drops or alters a column. Adding a column can lock a
-large table for a while, so review the SQL with --plan first.
+large table for a while, so review the SQL with --plan first. Indexes on a large
+table are built while inserts continue, unless the plan says otherwise. If that
+is interrupted, run migrate again.
 
 New tables store prices as signed (3192.43). Tables created by release 64e38eb
 store 18 decimals (3192.430000000000000000). --decimals converts between the two
