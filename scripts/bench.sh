@@ -13,6 +13,9 @@
 #          Memory and CPU of idle nodes, compared with a bare libp2p host.
 #        scripts/bench.sh table [ROWS]
 #          Query times on a large table. The default of 10 million rows needs 40 GB in /tmp.
+#        scripts/bench.sh candles [-days N] [-runs N] [-partition]
+#          Cold candles and the Month chart on Postgres, compared with release fab73d3, 20 requests at once, and the
+#          size of the index. The default of 30 days of 20 pairs needs 8 GB in /tmp.
 #        scripts/bench.sh read [-rows N] [-runs N]
 #          Time and memory of verify, mirror and prices --all, compared with release 294d75b. The default of
 #          100,000 rows needs 4 GB in /tmp.
@@ -67,6 +70,11 @@
 #         round. The heap grows until each node has buffered 4,096 events for /v1/stream. A journal's size includes
 #         its write-ahead log.
 # table   The rows have 3-second rounds. Times are medians of 50 runs, except for the first read.
+# candles The rows have 15-second rounds, and the width of three signatures and a proof, but aren't signed. fab73d3
+#         reads its own schema, and then the checkout migrates and reads the same table. The newest 20,000 rows
+#         aren't vacuumed. Before each reading, Postgres and the node restart, and the database's files are evicted
+#         from the page cache. Times cover all pages, and are medians of three pairs. The chart is reloaded until it
+#         is complete. Inserts fill index pages less than a build does, so growth is also measured on a day of them.
 # read    Each row has three signatures, and times are medians of three runs. The command shares the two cores with
 #         Postgres 15 and an HTTP source of its own version. mirror mostly waits for the database's inserts.
 #
@@ -170,6 +178,10 @@ case ${1:-} in
     need_postgres
     TEST_ROWS=${2:-10000000} measure '^TestLarge' ./consensus/store
     ;;
+  candles)
+    need_postgres
+    measure '^TestColdCandlesOutpaceBaseline$' ./test/load -args -- "${@:2}"
+    ;;
   read)
     need_postgres
     measure '^TestReadCommandsMatchAndOutpaceBaseline$' ./test/load -args -- "${@:2}"
@@ -203,5 +215,5 @@ case ${1:-} in
     go test -p 1 -run '^$' -bench '^BenchmarkInput' -benchmem -count 3 ./cmd/... ./consensus/roster ./global/... | compare_sizes
     ;;
   start) measure_start "${@:2}" ;;
-  *) die "usage: scripts/bench.sh cost|age|month|load|idle|table|read|mirror|speedup|crises|relay|input|start [ARGUMENT...]" ;;
+  *) die "usage: scripts/bench.sh cost|age|month|load|idle|table|candles|read|mirror|speedup|crises|relay|input|start [ARGUMENT...]" ;;
 esac

@@ -44,7 +44,7 @@ func TestReadCommandsMatchAndOutpaceBaseline(t *testing.T) { //nolint:parallelte
 	if rounds < 1 || *runs < 1 {
 		t.Fatal("-rows must be at least 20, and -runs at least 1")
 	}
-	c := &comparison{t: t, runs: *runs, programs: [2]string{buildBaseline(t), cluster.Build(t)}}
+	c := &comparison{t: t, runs: *runs, programs: [2]string{buildRelease(t, baseline), cluster.Build(t)}}
 	server := postgrestest.Start(t, "-c", "fsync=on", "-c", "synchronous_commit=on", "-c", "full_page_writes=on")
 	network := storetest.NewNetwork(t, "acme", nodes, quorum)
 	trust := []string{"--network", "acme", "--signers", signersOf(network)}
@@ -186,13 +186,13 @@ func emptied(t *testing.T, database string) string {
 	return database
 }
 
-func buildBaseline(t *testing.T) string {
+func buildRelease(t *testing.T, commit string) string {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), baseline)
-	build := exec.CommandContext(t.Context(), "sh", "-euc", cluster.ReleaseScript(baseline), "build", program)
+	program := filepath.Join(t.TempDir(), commit)
+	build := exec.CommandContext(t.Context(), "sh", "-euc", cluster.ReleaseScript(commit), "build", program)
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", baseline, err, out)
+		t.Fatalf("build %s: %v\n%s", commit, err, out)
 	}
 	return program
 }
