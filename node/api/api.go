@@ -51,8 +51,9 @@ type Node interface {
 	// Latest returns the current price of a pair. An empty pair selects the first one. Errors wrap
 	// ErrNotFound.
 	Latest(pair price.Pair) (history.Latest, error)
-	// PriceAt returns the stored price from the latest round that started at or before the given time. If
-	// there is none, the error wraps ErrNotFound.
+	// PriceAt returns the price from the latest round that started at or before the given time. A pending
+	// price has no CreatedTime. If there is none, the error wraps ErrNotFound. If ctx is already done, PriceAt
+	// must not wait for the database, and may still return a price from the journal.
 	PriceAt(ctx context.Context, pair price.Pair, at time.Time) (consensus.Row, error)
 	// StoredPrices returns one page of prices from the database. The node sets q.Network.
 	StoredPrices(ctx context.Context, q store.Query) (store.Page, error)

@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api/internal/conns"
 )
 
 // Candles is the response from /v1/candles, sorted newest first.
@@ -22,19 +24,32 @@ type Candles struct {
 	Next    *string        `json:"next" jsonschema:"cursor for the next page; null on the last page"`
 }
 
+const (
+	// candleSlots leaves a database slot for other reads, which are far cheaper than a page of candles.
+	candleSlots = storeSlots - 1
+	// candleWait limits the wait for a candle slot. It doesn't count toward requestTimeout, so a request that has
+	// queued gets as long a page as any other.
+	candleWait = 30 * time.Second
+)
+
+// readCandles reads one page, after waiting for a candle slot and then for a database slot.
+func readCandles(ctx context.Context, n SeriesNode, r *request, q store.CandleQuery) (store.CandlePage, error) {
+	waiting, cancel := context.WithTimeout(ctx, candleWait)
+	defer cancel()
+	if !conns.Reserve(ctx) || r.queues.candles.Acquire(waiting, 1) != nil {
+		return store.CandlePage{}, errFull
+	}
+	defer r.queues.candles.Release(1)
+	return queued(n, r, q.Pair, n.Series().Candles)(ctx, q)
+}
+
 func listCandles(ctx context.Context, node Node, r *request) (Candles, error) {
 	n := AsSeriesNode(node)
 	q, err := candleQuery(n, r)
 	if err != nil {
 		return Candles{}, err
 	}
-	if err := r.acquire(ctx, r.queues.store); err != nil {
-		return Candles{}, err
-	}
-	if err := checkPair(ctx, n, q.Pair); err != nil {
-		return Candles{}, err
-	}
-	page, err := n.Series().Candles(ctx, q)
+	page, err := readCandles(ctx, n, r, q)
 	if err != nil {
 		return Candles{}, err
 	}

@@ -47,8 +47,11 @@ func exportPrices(ctx context.Context, n SeriesNode, r *request) (export, error)
 func exportCandles(ctx context.Context, n SeriesNode, r *request) (export, error) {
 	q, err := candleQuery(n, r)
 	q.Limit = store.MaxRows
+	read := func(ctx context.Context, q store.CandleQuery) (store.CandlePage, error) {
+		return readCandles(ctx, n, r, q)
+	}
 	pages := func(yield func([][]string, error) bool) {
-		for page, err := range store.CandlePages(ctx, queued(n, r, q.Pair, n.Series().Candles), q) {
+		for page, err := range store.CandlePages(ctx, read, q) {
 			if !yield(recordsOf(page.Candles, store.CandleRecord), err) {
 				return
 			}

@@ -144,7 +144,7 @@ var parameters = map[string]parameter{
 		set:         setter(parseID, func(q *query) *[]byte { return &q.id }),
 	},
 	"round": atParameter("Start of the round, or any time within it. " + timeFormats),
-	"at":    atParameter("Return the latest stored price as of this time. " + timeFormats),
+	"at":    atParameter("Return the latest signed price as of this time. " + timeFormats),
 	"from":  startParameter("Start of the range (inclusive). " + timeFormats + " 24h means 24 hours ago."),
 	"to":    endParameter("End of the range (exclusive). " + timeFormats),
 	"since": startParameter("Alias for from."),

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -146,6 +147,41 @@ func TestPendingPriceIsServedWhileDatabaseQueueIsFull(t *testing.T) {
 			t.Errorf("got %s after %s, want a pending price within a second", body, waited)
 		}
 		<-time.After(time.Minute) // let the queued requests finish
+	})
+}
+
+// slowHistory takes a second to list the prices of one pair, which candles need.
+type slowHistory struct{ api.Node }
+
+func (n slowHistory) StoredPrices(ctx context.Context, q store.Query) (store.Page, error) {
+	if q.Pair != "" {
+		<-time.After(time.Second)
+	}
+	return store.Page{}, ctx.Err()
+}
+
+func TestManyCandleRequestsSucceedAndDelayNoOtherRead(t *testing.T) {
+	t.Parallel()
+	runVirtual(t, slowHistory{newFake(t)}, func(t *testing.T, p *pipeListener) {
+		get := func(path string) {
+			resp := p.get(t.Context(), t, path)
+			defer resp.Body.Close()
+			if body, err := io.ReadAll(resp.Body); err != nil || resp.StatusCode != http.StatusOK {
+				t.Errorf("%s: got %s %s (error: %v), want 200", path, resp.Status, body, err)
+			}
+		}
+		var requests sync.WaitGroup
+		for range 15 {
+			requests.Go(func() { get("/v1/candles") })
+			requests.Go(func() { get("/v1/candles.csv") })
+		}
+		synctest.Wait()
+		began := time.Now()
+		get("/v1/prices")
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("/v1/prices waited %s behind candles, want no wait", waited)
+		}
+		requests.Wait()
 	})
 }
 

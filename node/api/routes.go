@@ -72,7 +72,7 @@ func (s *Server) priceRoutes() []route {
 			summary:  "List a pair's OHLC candles with time-weighted averages, newest first.",
 			params:   []string{"pair", "every", "from", "to", "since", "until", "limit", "cursor"},
 			example:  "?pair={pair}&every=1h&since=24h",
-			endpoint: jsonEndpoint(s, listCandles),
+			endpoint: jsonEndpointWithin(s, candleWait+requestTimeout, listCandles),
 		},
 		{
 			path:     "/v1/candles.csv",
@@ -195,12 +195,19 @@ const requestTimeout = 5 * time.Second
 // jsonEndpoint returns an endpoint that sends handle's result as JSON. N is the interface that handle
 // requires: Node or Checker.
 func jsonEndpoint[N Checker, A any](s *Server, handle func(context.Context, N, *request) (A, error)) endpoint {
+	return jsonEndpointWithin(s, requestTimeout, handle)
+}
+
+// jsonEndpointWithin is jsonEndpoint with another time limit.
+func jsonEndpointWithin[N Checker, A any](
+	s *Server, timeout time.Duration, handle func(context.Context, N, *request) (A, error),
+) endpoint {
 	serve := func(w http.ResponseWriter, r *http.Request, q query) error {
 		node, err := nodeAs[N](s.node())
 		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+		ctx, cancel := context.WithTimeout(r.Context(), timeout)
 		defer cancel()
 		req := &request{query: q, queues: s.queues}
 		defer req.release()
@@ -250,6 +257,7 @@ const (
 // waits for it.
 type queues struct {
 	store   *semaphore.Weighted
+	candles *semaphore.Weighted // precedes store; see readCandles
 	journal *semaphore.Weighted
 	memory  *semaphore.Weighted // slot holders must not do I/O
 }
@@ -257,6 +265,7 @@ type queues struct {
 func newQueues() *queues {
 	return &queues{
 		store:   semaphore.NewWeighted(storeSlots),
+		candles: semaphore.NewWeighted(candleSlots),
 		journal: semaphore.NewWeighted(journalSlots),
 		memory:  semaphore.NewWeighted(memorySlots),
 	}
