@@ -38,6 +38,7 @@ type postgres struct {
 	searchPath    string       // from the URL; if empty, the session default applies
 	hasNoPassword bool         // neither the URL nor a passfile supplied a password at startup
 	partitioned   atomic.Value // the hour and the months for which addPartitions has nothing to do
+	keepsJIT      atomic.Bool  // the user may not call set_config
 }
 
 func openPostgres(ctx context.Context, databaseURL string) (database, error) {
@@ -242,16 +243,33 @@ func (p *postgres) query(ctx context.Context, st statement, visit visitor) error
 
 // send runs a statement with the search_path from the URL, and without JIT compilation. Estimated costs grow with
 // the number of partitions, until the server spends seconds compiling a statement that runs in milliseconds.
+//
+// A hardened database may deny set_config, and then keeps its own JIT setting. SET LOCAL is no substitute: outside an
+// explicit transaction, it makes the server log a warning for every statement.
 func (p *postgres) send(ctx context.Context, st statement, visit visitor) error {
-	var batch pgx.Batch // one transaction, and one round trip
-	batch.Queue("SELECT set_config('jit', 'off', true)")
+	if p.keepsJIT.Load() {
+		return p.sendAfter(ctx, new(pgx.Batch), st, visit)
+	}
+	var batch pgx.Batch
+	var jit string // stays empty if the call fails
+	batch.Queue("SELECT set_config('jit', 'off', true)").QueryRow(func(row pgx.Row) error { return row.Scan(&jit) })
+	err := p.sendAfter(ctx, &batch, st, visit)
+	if jit == "" && sqlState(err) == "42501" { // insufficient privilege, before the statement ran
+		err = p.sendAfter(ctx, new(pgx.Batch), st, visit)
+		p.keepsJIT.Store(err == nil) // a denied connection has the same code
+	}
+	return err
+}
+
+// sendAfter runs a batch and then a statement, in one transaction and one round trip.
+func (p *postgres) sendAfter(ctx context.Context, batch *pgx.Batch, st statement, visit visitor) error {
 	if p.searchPath != "" {
 		batch.Queue(setSearchPath, p.searchPath)
 	}
 	batch.Queue(st.text, st.arguments...).Query(func(rows pgx.Rows) error {
 		return visitPostgresRows(rows, visit)
 	})
-	return p.pool.SendBatch(ctx, &batch).Close()
+	return p.pool.SendBatch(ctx, batch).Close()
 }
 
 // setSearchPath is scoped to the transaction, so the setting doesn't leak to other clients of a pooler.

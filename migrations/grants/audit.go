@@ -27,10 +27,12 @@ func Audit(ctx context.Context, databaseURL string) (findings []string, err erro
 		return nil, fmt.Errorf("connect to database: %w", err)
 	}
 	defer func() { _ = tx.Rollback() }() // the transaction only reads
-	// A pooler may have dropped the search_path of the URL.
-	const settings = `SELECT set_config('search_path', coalesce(nullif($1, ''), current_setting('search_path')), true),
-		set_config('timezone', 'UTC', true), set_config('datestyle', 'ISO', true), set_config('jit', 'off', true)`
-	if _, err = tx.ExecContext(ctx, settings, config.ConnConfig.RuntimeParams["search_path"]); err == nil {
+	// A hardened database may deny set_config, so only a search_path, which a pooler may have dropped, relies on it.
+	_, err = tx.ExecContext(ctx, "SET LOCAL timezone = 'UTC'; SET LOCAL datestyle = 'ISO'; SET LOCAL jit = off")
+	if searchPath := config.ConnConfig.RuntimeParams["search_path"]; err == nil && searchPath != "" {
+		_, err = tx.ExecContext(ctx, "SELECT set_config('search_path', $1, true)", searchPath)
+	}
+	if err == nil {
 		findings, err = queryStrings(ctx, tx, auditQuery)
 	}
 	if err != nil {
