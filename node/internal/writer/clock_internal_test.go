@@ -134,3 +134,45 @@ func TestFetchedPriceIsPendingOnlySinceItsArrival(t *testing.T) {
 		t.Errorf("after the clock was set back: pending since %v, want %v", since, missed.Completed)
 	}
 }
+
+// Another node stores three rounds, and a failover then loses the row that it stored last.
+func TestRollbackIsDetectedDespiteMisdatedRows(t *testing.T) {
+	t.Parallel()
+	const day = 24 * 60 * 60
+	for name, test := range map[string]struct {
+		rounds  []consensus.Round // in the order in which this node finds them
+		created []int             // in seconds
+		lost    consensus.Round
+	}{
+		"one row in the future":         {[]consensus.Round{0, 1, 2}, []int{day, 1, 2}, 2},
+		"an old round is stored late":   {[]consensus.Round{1, 2, 0}, []int{0, 1, 2}, 0},
+		"an old row is found late":      {[]consensus.Round{1, 2, 0}, []int{1, 2, 0}, 2},
+		"a misdated row is found late":  {[]consensus.Round{1, 2, 0}, []int{1, 2, day}, 2},
+		"the clock is constantly ahead": {[]consensus.Round{1, 2, 0}, []int{day + 1, day + 2, day}, 2},
+	} {
+		prices, network := newSharedStore(t), writeNetwork(t)
+		w := newTestWriter(t, network, prices)
+		began := w.now
+		where := func(round consensus.Round) string {
+			return " WHERE round_time = '" + (writeRound + round).Start().UTC().Format(consensus.TimeFormat) + "'"
+		}
+		for i, round := range test.rounds {
+			certificate := network.Certify(t, writeRound+round, 1)
+			if _, err := prices.Insert(t.Context(), storetest.Rows(certificate, "write")); err != nil {
+				t.Fatal(err)
+			}
+			created := began.Add(time.Duration(test.created[i]) * time.Second).UTC().Format(consensus.TimeFormat)
+			prices.exec(t, "UPDATE prices SET created_time = '"+created+"'"+where(round))
+			w.keep(t, certificate)
+			w.turn(t)
+		}
+		prices.exec(t, "DELETE FROM prices"+where(test.lost))
+		w.keep(t, network.Certify(t, writeRound+3, 1))
+		for range rollbackTurns + 1 {
+			w.turn(t)
+		}
+		if rows := prices.rows(t); len(rows) != 4 {
+			t.Errorf("%s: got %d rows, want all 4", name, len(rows))
+		}
+	}
+}

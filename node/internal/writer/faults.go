@@ -20,7 +20,10 @@ type canary struct {
 	id       string       // saved.ID as stored in the database
 	searched bool         // this turn has queried the database
 	found    bool         // this turn found the saved row
-	newest   store.Newest // the newest row that this turn found or inserted
+	future   time.Time    // a later created_time shows that a clock was wrong
+
+	newest      store.Newest // the next canary; saved until this turn finds or inserts a newer row
+	newestRound consensus.Round
 }
 
 // rollbackTurns is the number of consecutive turns in which the canary must be missing. A single miss could
@@ -32,22 +35,38 @@ func (w *Writer) loadCanary(ctx context.Context) (*canary, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &canary{saved: saved, id: saved.ID.String()}, nil
+	return &canary{saved: saved, id: saved.ID.String(), future: w.Now().Add(w.Policy.ClockSkew), newest: saved}, nil
 }
 
 // searchIn records whether a query result contains the canary.
 func (c *canary) searchIn(entries []store.Found) {
 	c.searched = true
-	if slices.ContainsFunc(entries, func(entry store.Found) bool { return entry.ID == c.id }) {
+	for _, entry := range entries {
+		if entry.ID != c.id {
+			continue
+		}
 		c.found = true
+		if entry.Row != nil && entry.Row.ID == c.newest.ID {
+			c.newestRound = entry.Row.Round()
+		}
 	}
 }
 
-// noteRow makes a row the next canary if it is the newest seen in this turn.
-func (c *canary) noteRow(id signing.Digest, created time.Time) {
-	if created.After(c.newest.Created) {
-		c.newest = store.Newest{ID: id, Created: created}
+// noteFound makes a row that another node stored the next canary, if it is newer. A created_time in the future says
+// nothing about the order of two rows, so their rounds decide instead.
+func (c *canary) noteFound(row *consensus.Row) {
+	isNewer := row.CreatedTime.After(c.newest.Created)
+	isMisdated := row.CreatedTime.After(c.future) || c.newest.Created.After(c.future)
+	if isMisdated && row.Round() != c.newestRound {
+		isNewer = row.Round() > c.newestRound
 	}
+	if isNewer {
+		c.moveTo(row, row.CreatedTime.Time)
+	}
+}
+
+func (c *canary) moveTo(row *consensus.Row, created time.Time) {
+	c.newest, c.newestRound = store.Newest{ID: row.ID, Created: created}, row.Round()
 }
 
 func (c *canary) isMissing() bool {
@@ -74,7 +93,7 @@ func (w *Writer) checkRollback(ctx context.Context, c *canary) error {
 }
 
 func (w *Writer) advanceCanary(ctx context.Context, c *canary) error {
-	if !c.newest.Created.After(c.saved.Created) {
+	if c.newest.ID == c.saved.ID {
 		return nil
 	}
 	return w.Journal.SetNewest(ctx, c.newest)

@@ -259,7 +259,7 @@ func (t *turn) matchRows(b batch, entries []store.Found) []store.Outcome {
 			outcome.Row = entry.Row // the node serves this price instead of its own
 		}
 		found = append(found, outcome)
-		t.canary.noteRow(entry.Row.ID, entry.Row.CreatedTime.Time)
+		t.canary.noteFound(entry.Row)
 	}
 	return found
 }
@@ -272,7 +272,6 @@ func (t *turn) insertRows(
 	added := make(map[signing.Digest]bool, len(result.New))
 	for _, id := range result.New {
 		added[id] = true
-		t.canary.noteRow(id, result.Created)
 	}
 	for i := range rows {
 		row := &rows[i]
@@ -280,6 +279,7 @@ func (t *turn) insertRows(
 		switch {
 		case added[row.ID]:
 			written = append(written, outcome)
+			t.canary.moveTo(row, result.Created) // the last row inserted is the newest, whatever the clocks say
 		case result.Refused[row.ID] != "":
 			outcome.Refused = result.Refused[row.ID]
 			rejected = append(rejected, outcome)
