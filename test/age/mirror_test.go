@@ -27,7 +27,7 @@ const (
 	mirrorLinger = 2 * time.Second
 )
 
-// The cost is the CPU time of a following mirror that already has all the rows of its source.
+// The cost is the CPU time of a following mirror that has read its source before.
 func TestMirrorRestartIgnoresAge(t *testing.T) { //nolint:paralleltest // other tests would skew the measurement
 	program := cluster.Build(t)
 	network := storetest.NewNetwork(t, "acme", 4, 3)
@@ -38,12 +38,14 @@ func TestMirrorRestartIgnoresAge(t *testing.T) { //nolint:paralleltest // other 
 		export := filepath.Join(t.TempDir(), "prices.jsonl") // a following mirror needs a source, if only an empty one
 		check(t, os.WriteFile(export, nil, 0o600))
 		_, url := mirrorStart(t, program, network, export, original, "no rows in the input")
-		return func() time.Duration {
+		run := func() time.Duration {
 			mirror, _ := mirrorStart(t, program, network, url, copied, "history copied")
 			global.Wait(t.Context(), mirrorLinger)
 			check(t, errors.Join(mirror.Process.Signal(syscall.SIGTERM), mirror.Wait()))
 			return mirror.ProcessState.UserTime() + mirror.ProcessState.SystemTime()
 		}
+		run() // not a restart: the mirror reads a new source in full
+		return run
 	})
 }
 

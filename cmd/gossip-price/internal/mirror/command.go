@@ -1,9 +1,9 @@
 // Package mirror implements the mirror command, which copies prices from untrusted sources into a database.
 //
-// A mirror keeps no state outside the prices table. Each scan reads a time range from a source (source.go),
-// verifies the rows (scan.go), and inserts those whose pair and round have no valid row yet (table.go). Scans
-// can therefore overlap, repeat or be killed at any point. With --follow, they repeat on a schedule
-// (follow.go), and the copy is served over HTTP (api.go, status.go).
+// Each scan reads a time range from a source (source.go), verifies the rows (scan.go), and inserts those whose pair
+// and round have no valid row yet (table.go). Scans can therefore overlap, repeat or be killed at any point. With
+// --follow, they repeat on a schedule (follow.go), a file records what they have read (bookmark.go), and the copy is
+// served over HTTP (api.go, status.go).
 package mirror
 
 import (
@@ -44,9 +44,10 @@ the tables with 'gossip-price migrate' first.
 Invalid rows are reported and skipped. Without --follow, the exit code is 1 if a
 row was skipped or a source failed.
 
-With --follow, the mirror fills the gaps in its database, keeps copying new
+With --follow, the mirror reads each source's history once, keeps copying new
 rows, and slowly rescans the history for late ones. It serves the price API,
-health checks and metrics.`
+health checks and metrics. It saves its progress next to a SQLite database, or
+in GP_DATADIR for Postgres.`
 
 // maxSources limits the number of concurrent scans, and therefore the memory use.
 const maxSources = 32
@@ -120,11 +121,12 @@ func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err e
 		return err
 	}
 	defer func() { err = errors.Join(err, m.prices.Close()) }()
-	if _, err := m.prices.Check(ctx); err != nil {
+	if m.databaseID, err = m.prices.Check(ctx); err != nil {
 		return err
 	}
 	if f.follow {
 		cfg.APIAddr = cmp.Or(f.addr, cfg.APIAddr)
+		m.bookmarkDir = bookmarkDir(url, cfg.DataDir)
 		return m.follow(ctx, env, &cfg, timing)
 	}
 	m.observer = &printer{out: env.Stderr}
@@ -191,7 +193,7 @@ func (m *mirror) copyOnce(ctx context.Context, out io.Writer) error {
 		if _, err := fmt.Fprintf(out, "%s: %s\n", src.name, &results[i]); err != nil {
 			return fmt.Errorf("write summary: %w", err)
 		}
-		skipped += results[i].rows[invalid] + results[i].rows[rejected]
+		skipped += results[i].skipped()
 	}
 	if skipped > 0 {
 		return errors.Join(errors.Join(failures...), fmt.Errorf("rows skipped: %d", skipped))

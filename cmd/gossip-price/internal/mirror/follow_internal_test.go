@@ -90,7 +90,7 @@ func (a *archive) rowsSent() int {
 	return a.sent
 }
 
-// follower returns a mirror whose database has the given rows.
+// follower returns a mirror whose database has the given rows, and that has read its sources before.
 func follower(t *testing.T, network *storetest.Network, has []consensus.Row, sources ...*archive) *service {
 	t.Helper()
 	s := serviceOf(t, network)
@@ -100,10 +100,23 @@ func follower(t *testing.T, network *storetest.Network, has []consensus.Row, sou
 	if err := s.load(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	s.mirror.bookmarkDir = t.TempDir()
 	for _, a := range sources {
-		s.mirror.sources = append(s.mirror.sources, &source{name: a.url, client: api.NewClient(a.url)})
+		b := s.mirror.openBookmark(addSource(s, a))
+		b.markRead(period{0, time.Now().Unix()}, tally{})
+		b.setRescan(time.Now())
+		if err := b.save(); err != nil {
+			t.Fatal(err)
+		}
 	}
 	return s
+}
+
+// addSource adds a source that the mirror has never read.
+func addSource(s *service, a *archive) *source {
+	src := &source{name: fmt.Sprint("source ", len(s.mirror.sources)), client: api.NewClient(a.url)}
+	s.mirror.sources = append(s.mirror.sources, src)
+	return src
 }
 
 // runFor starts the mirror's scans, apart from the polls, and stops them after d.
@@ -210,18 +223,15 @@ func TestRescansDoNotPauseWhileTheyFindRows(t *testing.T) {
 	})
 }
 
-// Each run reads a quarter of the history. The chance that all of them miss a row is below one in a billion.
+// Each run rescans a quarter of the history, which is older than every window.
 func TestFrequentRestartsStillCoverTheHistory(t *testing.T) {
 	t.Parallel()
-	network, rows := historyUntil(t, bubbleStart.AddDate(0, 0, -3), time.Hour, 200, 1)
+	network, rows := historyUntil(t, bubbleStart.AddDate(0, -2, 0), time.Hour, 200, 1)
 	a := newArchive(t, rows, 10, -1)
 	synctest.Test(t, func(t *testing.T) {
-		s := follower(t, network, slices.Concat(rows[:150], rows[151:]), a)
-		for range 250 {
+		s := follower(t, network, slices.Concat(rows[:190], rows[191:]), a)
+		for range 4 {
 			runFor(t, s, 55*time.Second)
-			if row, _ := s.mirror.prices.Price(t.Context(), rows[150].ID); row != nil {
-				break
-			}
 		}
 		expectStored(t, s, len(rows))
 	})
@@ -238,8 +248,8 @@ func TestFailingCopyIsReportedAndResumed(t *testing.T) {
 			t.Errorf("the check %s says %q, want the source's error", check.Name, check.Detail)
 		}
 	})
-	if limit := len(rows) + int(5*time.Minute/pausePerRow) + 500; a.rowsSent() > limit {
-		t.Errorf("read %d rows, want at most %d: one copy and the rescan", a.rowsSent(), limit)
+	if limit := len(rows) + 2*int(5*time.Minute/pausePerRow) + 500; a.rowsSent() > limit {
+		t.Errorf("read %d rows, want at most %d: one copy and two rescans", a.rowsSent(), limit)
 	}
 }
 
@@ -366,15 +376,15 @@ func TestManySourcesDoNotSlowRescans(t *testing.T) {
 }
 
 // The mirror has only the oldest of 60 rounds that are ten minutes apart, and starts in the middle of a second.
-func TestFillLeavesNoHolesBetweenParts(t *testing.T) {
+func TestBackfillLeavesNoHolesBetweenParts(t *testing.T) {
 	t.Parallel()
 	network, rows := historyUntil(t, bubbleStart, 10*time.Minute, 60, 1)
 	for name, test := range map[string]struct {
 		since        string
 		broken, want int
 	}{
-		"relative --since":         {since: "5h", broken: -1, want: 30},
-		"the first part is broken": {broken: 57, want: 54},
+		"relative --since":          {since: "5h", broken: -1, want: 30},
+		"the oldest page is broken": {broken: 57, want: 54},
 	} {
 		archive := newArchive(t, rows, 500, test.broken)
 		synctest.Test(t, func(t *testing.T) {
@@ -383,7 +393,8 @@ func TestFillLeavesNoHolesBetweenParts(t *testing.T) {
 			<-time.After(time.Second / 2)
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
 			defer cancel()
-			s.mirror.fill(ctx, s.mirror.sources[0], s.mirror.gaps(ctx), s, func() {})
+			f := &nodeFollower{mirror: s.mirror, src: s.mirror.sources[0], served: s, bookmark: new(bookmark)}
+			f.backfill(ctx, s.mirror.gaps(ctx))
 			page, err := s.mirror.prices.List(t.Context(), store.Query{Network: "acme"})
 			if err != nil || len(page.Rows) < test.want {
 				t.Errorf("%s: got %d rows, error %v; want at least %d", name, len(page.Rows), err, test.want)

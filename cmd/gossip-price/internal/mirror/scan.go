@@ -33,6 +33,9 @@ type mirror struct {
 	prices   store.Prices
 	observer observer
 	writing  sync.Mutex // keeps two scans from inserting different rows for one pair and round
+
+	// These locate the bookmarks of a following mirror.
+	bookmarkDir, databaseID string
 }
 
 // lastStarted returns the start of the latest round that can have begun. As on a node, later ones are in the future.
@@ -65,11 +68,19 @@ type tally struct {
 	rows   [results]int
 	last   time.Time // the oldest round of the batch that was stored last
 	newest time.Time // the newest valid round
-	next   string    // the cursor of the next page, if the scan read only one
+	next   string    // the cursor of the next page, if the scan stopped at its page limit
 }
 
 func (t *tally) total() int {
 	return t.rows[stored] + t.rows[duplicate] + t.rows[invalid] + t.rows[rejected]
+}
+
+func (t *tally) skipped() int { return t.rows[invalid] + t.rows[rejected] }
+
+func (t *tally) add(other tally) {
+	for r, n := range other.rows {
+		t.rows[r] += n
+	}
 }
 
 func (t *tally) String() string {
@@ -85,7 +96,7 @@ func (t *tally) String() string {
 type span struct {
 	since, until time.Time // a bound before 1970 is open
 	cursor       string    // empty for the first page
-	onePage      bool
+	pages        int       // stop after about this many pages; 0 means no limit
 }
 
 // scan is one pass over a source. One goroutine reads and verifies rows while another stores them.

@@ -137,14 +137,15 @@ func (s *source) readPages(ctx context.Context, to *scan) error {
 		query.Set("cursor", to.cursor)
 	}
 	next, err := s.getPage(ctx, query)
-	if err == nil && to.onePage {
-		to.mu.Lock()
-		to.tally.next = next.Next
-		to.mu.Unlock()
-		next.Next = ""
-	}
-	for idle := 1; err == nil; idle++ {
+	for pages, idle := 1, 1; err == nil; pages, idle = pages+1, idle+1 {
 		p, oldest := next, to.oldest
+		reachedLimit := to.pages > 0 && pages >= to.pages
+		if reachedLimit && idle == 1 { // a later scan can resume only from a valid row
+			to.mu.Lock()
+			to.tally.next = p.Next
+			to.mu.Unlock()
+			p.Next = ""
+		}
 		var prefetch sync.WaitGroup
 		if p.Next != "" {
 			query.Set("cursor", p.Next)

@@ -23,7 +23,7 @@ type status struct {
 	latestRound *prometheus.GaugeVec
 
 	mu        sync.Mutex       // guards the fields below
-	failures  map[string]error // the result of the last attempt, by source name, historyOf or databaseTask
+	failures  map[string]error // the result of the last attempt, by task, such as a source name or databaseTask
 	lastSkip  string
 	skippedAt time.Time
 	// A store failure expires instead of being cleared, because other scans succeed if they have nothing to insert.

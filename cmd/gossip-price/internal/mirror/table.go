@@ -140,26 +140,30 @@ func withPlausibleColumns(row consensus.Row) consensus.Row {
 // minGap is the shortest step of gaps. It is longer than most rounds, so the time between two rounds isn't a gap.
 const minGap = time.Hour
 
-// gaps returns the spans in which the database has no rows, newest first: after its newest round, between rounds,
+// gaps returns the periods in which the database has no rows, newest first: after its newest round, between rounds,
 // and before its oldest. Each includes the rounds at its ends, which may be incomplete. Each query steps back by a
-// tenth of the age, so a year takes about 80, and a gap shorter than two steps may be left to the rescans.
-func (m *mirror) gaps(ctx context.Context) (gaps []span) {
+// tenth of the age, so a year takes about 80, and a gap shorter than two steps may go unnoticed.
+func (m *mirror) gaps(ctx context.Context) (gaps []period) {
 	now, first := time.Now(), m.firstRound(ctx, time.Time{})
-	for at, step := now, minGap; !first.IsZero() && at.After(first); {
+	if first.IsZero() {
+		return []period{{0, endOfTime}}
+	}
+	for at, step := now, minGap; at.After(first); {
 		last := first // after an error too, so that everything older is copied
 		page, _ := m.prices.List(ctx, store.Query{Network: m.policy.Network, Since: first, Until: at, Limit: 1})
 		if len(page.Rows) > 0 {
 			last = page.Rows[0].RoundTime.Time
 		}
 		if len(gaps) == 0 {
-			gaps = []span{{since: last}}
+			gaps = []period{{last.Unix(), endOfTime}}
 		} else if at.Sub(last) > step {
-			gaps = append(gaps, span{since: last, until: m.firstRound(ctx, at).Add(time.Second)})
+			next := cmp.Or(m.firstRound(ctx, at), now)
+			gaps = append(gaps, period{last.Unix(), next.Unix() + 1})
 		}
 		step = max(minGap, now.Sub(last)/10)
 		at = last.Add(-step)
 	}
-	return append(gaps, span{until: first.Add(time.Second)})
+	return append(gaps, period{0, first.Unix() + 1})
 }
 
 // firstRound returns the first stored round at or after since. If it finds none or fails, it returns the zero time,

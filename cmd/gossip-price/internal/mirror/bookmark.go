@@ -1,0 +1,107 @@
+package mirror
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global/config"
+)
+
+// bookmark records how far a following mirror has read one source into one database. It only saves work: if its file
+// is lost, damaged or out of date, the mirror reads rows again. It is safe for concurrent use.
+type bookmark struct {
+	path string // empty if the bookmark isn't saved
+
+	mu    sync.Mutex // guards state
+	state bookmarkState
+
+	saving sync.Mutex // guards saved; separate, so that a slow disk doesn't delay the polls
+	saved  []byte
+}
+
+// bookmarkState is the content of a bookmark's file.
+type bookmarkState struct {
+	// Unread holds the rounds that haven't been read from the source, or were read along with a skipped row.
+	Unread periods
+	// Rescan is where the rescan of the whole history continues. It is zero before the first page.
+	Rescan time.Time
+}
+
+// bookmarkDir returns the directory for a database's bookmarks. With SQLite, they share the database's volume.
+func bookmarkDir(databaseURL, dataDir string) string {
+	if file, ok := config.EmbeddedStore(databaseURL); ok {
+		return file + "-mirror"
+	}
+	return filepath.Join(dataDir, "mirror")
+}
+
+// openBookmark loads a source's bookmark. Without a usable file, the whole history is unread.
+func (m *mirror) openBookmark(src *source) *bookmark {
+	b := new(bookmark)
+	if m.bookmarkDir != "" {
+		key := sha256.Sum256(fmt.Appendln(nil, m.databaseID, m.policy.Network, src.name))
+		b.path = filepath.Join(m.bookmarkDir, fmt.Sprintf("%x.json", key[:16]))
+		b.saved, _ = os.ReadFile(b.path)
+	}
+	if json.Unmarshal(b.saved, &b.state) != nil || len(b.state.Unread) == 0 { // the future is always unread
+		b.state = bookmarkState{Unread: periods{{0, endOfTime}}}
+	}
+	return b
+}
+
+// get returns the current state, which later updates don't modify.
+func (b *bookmark) get() bookmarkState {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.state
+}
+
+func (b *bookmark) markUnread(p period) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.state.Unread = b.state.Unread.with(p).bounded()
+}
+
+// markRead records that a scan has covered a period. If the scan skipped a row, the period stays unread, so that it
+// is read again once the operator has corrected the roster or the database.
+func (b *bookmark) markRead(p period, t tally) {
+	if t.skipped() > 0 {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.state.Unread = b.state.Unread.without(p).bounded()
+}
+
+func (b *bookmark) setRescan(until time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.state.Rescan = until
+}
+
+// save replaces the file if the state has changed.
+func (b *bookmark) save() error {
+	b.saving.Lock()
+	defer b.saving.Unlock()
+	data, err := json.Marshal(b.get())
+	if err != nil || b.path == "" || bytes.Equal(data, b.saved) {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(b.path), 0o700); err != nil {
+		return err
+	}
+	if err := os.WriteFile(b.path+".new", data, 0o600); err != nil {
+		return err
+	}
+	if err := os.Rename(b.path+".new", b.path); err != nil {
+		return err
+	}
+	b.saved = data
+	return nil
+}
