@@ -28,6 +28,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/dashboard"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/agreement"
+	"github.com/gossip-price/gossip-price/node/internal/gaps"
 	"github.com/gossip-price/gossip-price/node/internal/writer"
 )
 
@@ -78,6 +79,7 @@ type Node struct {
 	keeper      *keeper
 	writer      *writer.Writer
 	syncer      *syncer
+	gaps        *gaps.Finder
 	reviewer    *reviewer
 	heartbeater *heartbeater
 	janitor     *janitor
@@ -169,6 +171,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		keeper:      keeper,
 		writer:      writer,
 		syncer:      syncer,
+		gaps:        newGapFinder(self, stores, syncer),
 		reviewer:    newReviewer(self, memory, stores.journal, keeper, syncer),
 		heartbeater: newHeartbeater(self, memory, link, writer, exchange, parts.Version),
 		janitor:     newJanitor(self, stores, link),
@@ -186,6 +189,7 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() { n.keeper.Run(ctx) })
 	running.Go(func() { n.writer.Run(ctx) })
 	running.Go(func() { n.syncer.Run(ctx) })
+	running.Go(func() { n.gaps.Run(ctx) })
 	running.Go(func() { n.reviewer.Run(ctx) })
 	running.Go(func() { n.watchRoster(ctx, n.applyRoster) })
 	running.Go(func() { n.heartbeater.Run(ctx) })

@@ -27,6 +27,7 @@ func (n *Node) completeSnapshot(s *health.Snapshot) {
 	s.Speed = health.Speed(n.gauge.Reading())
 	s.Signer = signerHealth(remotekey.StateOf(n.key))
 
+	s.Gaps, s.GapCommand = n.describeGaps()
 	writing := n.writer.State()
 	s.Backlog, s.FalseRows, s.Unreadable = n.backlog(writing), writing.False, writing.Unreadable
 	if errors.Is(writing.Err, store.ErrJournal) {

@@ -251,23 +251,12 @@ func (s *syncer) syncWithPeer(
 	return fetched, last, err == nil
 }
 
-// fetchCertificates performs one exchange with a peer: it sends a Want, verifies the Found, and writes new
-// certificates to the journal. It returns their number, and the round of the last valid certificate, new or not.
+// fetchCertificates performs one exchange with a peer, and writes the new certificates to the journal.
+// It returns their number, and the round of the last valid certificate, new or not.
 func (s *syncer) fetchCertificates(
 	ctx context.Context, id peer.ID, grid *consensus.Policy, from, until consensus.Round,
 ) (int, consensus.Round, error) {
-	want, err := s.buildWant(ctx, grid, from, until)
-	if err != nil {
-		return 0, 0, err
-	}
-	found, err := s.link.network.Request(ctx, id, syncProtocol(s.policy.Network), want)
-	if err != nil {
-		return 0, 0, err
-	}
-	certificates, err := s.verifyFound(found, from, lastSecond(until, grid.Interval))
-	if errors.Is(err, consensus.ErrRejected) {
-		s.link.network.Penalize(id)
-	}
+	certificates, err := s.requestCertificates(ctx, id, grid, from, until)
 	if err != nil || len(certificates) == 0 {
 		return 0, 0, err
 	}
@@ -277,6 +266,25 @@ func (s *syncer) fetchCertificates(
 		log.Info("missed certificates fetched", "certificates", fetched, "peer", id)
 	}
 	return fetched, certificates[len(certificates)-1].Round, err
+}
+
+// requestCertificates sends a Want to a peer, and returns the valid certificates of its Found.
+func (s *syncer) requestCertificates(
+	ctx context.Context, id peer.ID, grid *consensus.Policy, from, until consensus.Round,
+) ([]*consensus.Certificate, error) {
+	want, err := s.buildWant(ctx, grid, from, until)
+	if err != nil {
+		return nil, err
+	}
+	found, err := s.link.network.Request(ctx, id, syncProtocol(s.policy.Network), want)
+	if err != nil {
+		return nil, err
+	}
+	certificates, err := s.verifyFound(found, from, lastSecond(until, grid.Interval))
+	if errors.Is(err, consensus.ErrRejected) {
+		s.link.network.Penalize(id)
+	}
+	return certificates, err
 }
 
 // lastSecond returns the last second of a round. A round of another interval can begin as late as that.

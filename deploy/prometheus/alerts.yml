@@ -400,6 +400,19 @@ groups:
             value or column type.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#unreadablerows
 
+      - alert: HistoryGap
+        expr: |-
+          gossip_price_check{name="history"} >= 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The database of {{ $labels.instance }} is missing old prices'
+          description: >-
+            The node was away for longer than catch-up covers, and its database is missing prices from that time.
+          action: >-
+            Run `gossip-price status --url http://{{ $labels.instance }}` for the `mirror` command that copies them.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#historygap
+
       # Inhibition would end with the outage, while this rule's lookback window still covers it. So the
       # expression excludes recent root-cause alerts itself.
       - alert: SourceFailing

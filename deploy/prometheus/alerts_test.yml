@@ -221,6 +221,18 @@ tests:
           - {labels: '{instance="a"}', value: 1}
       - expr: 'count by (instance) (ALERTS{alertname="UnreadableRows", alertstate="firing"})'
         eval_time: 12m
+  - name: 'a gap in the history that is then filled'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="history"}', values: '1x9 0x10'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="b", name="history"}', values: '0x20'}
+    promql_expr_test:
+      - expr: 'count by (instance) (ALERTS{alertname="HistoryGap", alertstate="firing"})'
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{instance="a"}', value: 1}
+      - expr: 'count by (instance) (ALERTS{alertname="HistoryGap", alertstate="firing"})'
+        eval_time: 12m
   - name: 'a source that fails, and one that failed now and then'
     interval: 1m
     input_series:

@@ -77,6 +77,8 @@ type Snapshot struct {
 	Store      error    // why the last database connection or write failed
 	FalseRows  []string // IDs of stored rows with an invalid ID, proof or signature
 	Unreadable []string // IDs of stored rows that can't be decoded
+	Gaps       []string // the periods whose prices the database is missing, as "between TIME and TIME"
+	GapCommand string   // the mirror command that fills Gaps
 	Backlog    Backlog
 	Machine    Machine
 	Speed      Speed

@@ -150,6 +150,9 @@ func faults() []fault {
 		{"rows", warning, "invalid…0x12…0x34", func(s *health.Snapshot) {
 			s.FalseRows = []string{"0x12", "0x34"}
 		}},
+		{"history", warning, "missing between 1 and 2", func(s *health.Snapshot) {
+			s.Gaps, s.GapCommand = []string{"between 1 and 2"}, "gossip-price mirror"
+		}},
 		{"rows", warning, "unreadable…0x56", func(s *health.Snapshot) {
 			s.Unreadable = []string{"0x56"}
 		}},

@@ -43,6 +43,12 @@ func storeRules() []Rule {
 		evaluate: checkBacklog,
 		Meaning:  "Signed prices are reaching the database late. They stay in the journal until then.",
 		Remedy:   "Check the database's load and locks.",
+	}, {
+		Name:     "history",
+		Worst:    Warning,
+		evaluate: checkHistory,
+		Meaning:  "The database is missing signed prices that are too old for this node to fetch from its peers.",
+		Remedy:   "Copy them from another member with 'gossip-price mirror'.",
 	}}
 }
 
@@ -110,6 +116,15 @@ func checkRows(s *Snapshot) result {
 				"column type.")
 	}
 	return ok("no invalid rows found")
+}
+
+func checkHistory(s *Snapshot) result {
+	if len(s.Gaps) == 0 {
+		return ok("no gap found")
+	}
+	return warning("the history has a gap: prices are missing %s", Named(s.Gaps, ", ")).withRemedy(
+		"Replace PEER_URL with the API address of another member or a mirror, and run this as the node's user, " +
+			"with its environment: " + s.GapCommand)
 }
 
 // checkBacklog reports whether this node is storing prices. An outvoted node isn't (rule 9.5), even if none is
