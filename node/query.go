@@ -175,12 +175,8 @@ func (n *Node) roundInJournal(ctx context.Context, round consensus.Round) ([]his
 	return history.FromCertificates(then, certificates, stored, n.now()), nil
 }
 
-const (
-	// journalTimeout is how long PriceAt waits for the journal.
-	journalTimeout = 2 * time.Second
-	// syncedPeriod is how far back peers fill the gaps in a journal (rule 7.1). GP_ARCHIVE is never shorter.
-	syncedPeriod = 24 * time.Hour
-)
+// journalTimeout is how long PriceAt waits for the journal.
+const journalTimeout = 2 * time.Second
 
 // PriceAt returns the price for the newest round that began at or before at, from the database or the journal. A
 // row that isn't known to be stored has no CreatedTime. PriceAt skips rows that weren't signed by their round's
@@ -191,7 +187,8 @@ const (
 // the journal even if ctx is canceled.
 func (n *Node) PriceAt(ctx context.Context, pair price.Pair, at time.Time) (consensus.Row, error) {
 	signed, journalErr := n.signedAt(ctx, pair, at)
-	canFallBack := signed != nil && n.journalSuffices(signed, at)
+	// An earlier round won't do, because the journal may have a gap that only the database fills.
+	canFallBack := signed != nil && n.isInRoundOf(signed, at)
 	if canFallBack {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, fallbackTimeout)
@@ -220,14 +217,6 @@ func (n *Node) signedAt(ctx context.Context, pair price.Pair, at time.Time) (*co
 		return nil, err
 	}
 	return row, nil
-}
-
-// journalSuffices reports whether the journal's price at a time can be served without the database. A journal has
-// gaps where the node was down for long, so a price from an earlier round must be recent, and still current.
-func (n *Node) journalSuffices(signed *consensus.Row, at time.Time) bool {
-	isCurrent := at.Before(signed.RoundTime.Add(n.policy.LongestPause()))
-	isSynced := n.now().Sub(signed.RoundTime.Time) < syncedPeriod
-	return n.isInRoundOf(signed, at) || isCurrent && isSynced
 }
 
 // databaseSuffices reports whether the database's price at a time, which may be zero, can be served without the

@@ -67,25 +67,21 @@ func TestPriceAtCombinesJournalAndDatabase(t *testing.T) {
 		signed, otherPair, stored   []int
 		databaseHangs, journalFails bool
 		heartbeatRounds             int
-		daysLater                   int
 		want                        int
 		wantStored                  bool
 	}{
-		"pending":                     {signed: []int{999, 1000, 1001}, stored: []int{999}, want: 1000},
-		"empty database":              {signed: []int{1000}, want: 1000},
-		"backlog stored newest first": {signed: []int{1000}, stored: []int{998, 1001}, want: 1000},
-		"unchanged price":             {signed: []int{990, 995}, otherPair: []int{1000}, stored: []int{990}, want: 995},
-		"long unchanged price":        {signed: []int{1, 2}, otherPair: []int{1000}, stored: []int{1}, want: 2},
-		"round missed by the node":    {signed: []int{999}, stored: []int{1000}, want: 1000, wantStored: true},
-		"two certificates":            {signed: []int{1000}, stored: []int{1000}, want: 1000, wantStored: true},
-		"outage":                      {signed: []int{1000}, databaseHangs: true, daysLater: 2, want: 1000},
-		"outage and missed round":     {signed: []int{999}, databaseHangs: true, want: unavailable},
-		"outage and unchanged price":  {signed: []int{995}, databaseHangs: true, heartbeatRounds: 10, want: 995},
-		"outage and gap too old to sync": {
-			signed: []int{995}, databaseHangs: true, heartbeatRounds: 10, daysLater: 2, want: unavailable,
-		},
-		"broken journal":             {stored: []int{1000}, journalFails: true, want: 1000, wantStored: true},
-		"broken journal and backlog": {signed: []int{1000}, stored: []int{999}, journalFails: true, want: unavailable},
+		"pending":                           {signed: []int{999, 1000, 1001}, stored: []int{999}, want: 1000},
+		"empty database":                    {signed: []int{1000}, want: 1000},
+		"backlog stored newest first":       {signed: []int{1000}, stored: []int{998, 1001}, want: 1000},
+		"unchanged price":                   {signed: []int{990, 995}, otherPair: []int{1000}, stored: []int{990}, want: 995},
+		"long unchanged price":              {signed: []int{1, 2}, otherPair: []int{1000}, stored: []int{1}, want: 2},
+		"round missed by the node":          {signed: []int{999}, stored: []int{1000}, want: 1000, wantStored: true},
+		"two certificates":                  {signed: []int{1000}, stored: []int{1000}, want: 1000, wantStored: true},
+		"outage":                            {signed: []int{1000}, databaseHangs: true, want: 1000},
+		"outage and missed round":           {signed: []int{999}, databaseHangs: true, want: unavailable},
+		"outage and quiet or missed rounds": {signed: []int{995}, databaseHangs: true, heartbeatRounds: 10, want: unavailable},
+		"broken journal":                    {stored: []int{1000}, journalFails: true, want: 1000, wantStored: true},
+		"broken journal and backlog":        {signed: []int{1000}, stored: []int{999}, journalFails: true, want: unavailable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -113,7 +109,6 @@ func TestPriceAtCombinesJournalAndDatabase(t *testing.T) {
 				at := round(asked).Start().Add(network.Interval / 2)
 				n := &Node{stores: stores{journal: k.journal, prices: prices}, writer: writer.New(writer.Config{})}
 				n.cfg.Network, n.policy = "write", network.Policy
-				n.now = func() time.Time { return at.AddDate(0, 0, test.daysLater) }
 				if test.heartbeatRounds > 0 {
 					n.policy.DeviationThreshold = 1
 					n.policy.Heartbeat = time.Duration(test.heartbeatRounds) * network.Interval

@@ -54,9 +54,7 @@ func pendingRound(ctx context.Context, node nodeAPI, pair price.Pair, at time.Ti
 // that work without the database. A mirror has no rounds, and no pending prices.
 func pairsThatMayBePending(ctx context.Context, node nodeAPI, at time.Time) (pairs []price.Pair, err error) {
 	var network members.Network
-	if err := node.Get(ctx, "/v1/network", nil, &network); err != nil {
-		return nil, err
-	}
+	_ = node.Get(ctx, "/v1/network", nil, &network) // this only saves requests, and a public proxy hides the route
 	for _, member := range network.Members {
 		if member.Address == network.Self && !member.StoredUntil.Before(at) {
 			return nil, nil

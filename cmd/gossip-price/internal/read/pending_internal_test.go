@@ -33,8 +33,8 @@ func TestPricesAtIncludesPendingPrices(t *testing.T) {
 			_ = json.NewEncoder(w).Encode(map[string]any{"prices": []consensus.Row{stored}})
 		case "/v1/rounds":
 			fmt.Fprint(w, `{"rounds": [{"prices": [{"pair": "BTC-USD"}, {"pair": "ETH-USD"}]}]}`)
-		default:
-			fmt.Fprint(w, "{}")
+		default: // as behind deploy/nginx
+			http.NotFound(w, r)
 		}
 	}))
 	defer node.Close()
