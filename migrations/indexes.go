@@ -3,6 +3,7 @@ package migrations
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -16,11 +17,16 @@ import (
 const (
 	// largeTable is the size, in bytes, from which building an index would hold up inserts noticeably.
 	largeTable = 32 << 20
-	// buildLockTimeout limits each wait of a concurrent build for older transactions. That wait blocks nobody.
-	buildLockTimeout = 10 * time.Minute
+	// buildLockTimeout limits each wait of a concurrent build for older transactions. That wait blocks no query, but
+	// Compose starts no node meanwhile.
+	buildLockTimeout = 2 * time.Minute
 	// attachLockTimeout limits the wait to attach the partitions' indexes, because inserts queue behind it.
 	attachLockTimeout = 10 * time.Second
 )
+
+// ErrIndexUnfinished means that a migration was applied, except for an index that only makes reads faster.
+var ErrIndexUnfinished = errors.New("the other changes were applied, and nodes work without this index; to finish it, " +
+	"run migrate again, without --partition or --decimals, when no long transaction such as pg_dump is open")
 
 // leafTables is a query for the tables that hold the rows of prices: its partitions, or else itself.
 const leafTables = `SELECT * FROM pg_class WHERE relkind = 'r'
@@ -173,8 +179,7 @@ func (m *migration) buildConcurrently(ctx context.Context, conn *sql.Conn, state
 		}
 		stop()
 		if err != nil {
-			return fmt.Errorf("run %q: %w; the other changes were applied, and nodes work without this index; "+
-				"to finish it, run migrate again when no long transaction, such as pg_dump, is open", statement, err)
+			return fmt.Errorf("run %q: %w; %w", statement, err, ErrIndexUnfinished)
 		}
 		m.ran = append(m.ran, statement)
 	}

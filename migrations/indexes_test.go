@@ -66,7 +66,7 @@ func TestIndexBuildAllowsInsertsAndResumes(t *testing.T) {
 			awaitEvent(t, owner, "virtualxid", done)
 			do(t, node, "SET lock_timeout = '1s'; "+newRow("'during'"))
 			cancel()
-			if err := <-done; !strings.Contains(fmt.Sprint(err), "run migrate again") {
+			if err := <-done; !errors.Is(err, migrations.ErrIndexUnfinished) {
 				t.Errorf("interrupted Run = %v, want advice to run it again", err)
 			}
 			if plan, err := migrations.Plan(t.Context(), owner, ""); !strings.Contains(fmt.Sprint(plan), "DROP INDEX CONCURRENTLY") {

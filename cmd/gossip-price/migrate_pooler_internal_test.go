@@ -60,6 +60,19 @@ func TestMigrateWarnsAboutADottedRoleName(t *testing.T) {
 		"migrate", "--database", owner)
 }
 
+// Compose starts no node unless migrate succeeds. Here the build fails because a table has the index's name.
+func TestMigrateOnlyWarnsIfALargeIndexFails(t *testing.T) {
+	t.Parallel()
+	url := postgrestest.Start(t).Database(t)
+	expect(t, 0, "CREATE TABLE", "", "", "migrate", "--database", url)
+	copyOut(t, url, `DROP INDEX prices_candles; CREATE TABLE prices_candles ();
+		INSERT INTO prices (id, network, pair, price, first_signer, sign_data, proof, lowest,
+			highest, observers, round_time, observed_time, lastsigned_time)
+		SELECT n, 'n', 'A-B', 1, repeat('s', 1800), '[]', '[]', 1, 3, 4, now(), now(), now() FROM generate_series(1, 20000) n;
+		COPY prices_candles TO STDOUT`)
+	expect(t, 0, "unfinished", "run migrate again", "", "migrate", "--database", url)
+}
+
 // copyOut runs statements that end with a COPY TO STDOUT, and returns its output.
 func copyOut(t *testing.T, url, statements string) string {
 	t.Helper()

@@ -126,7 +126,9 @@ func (c *Client) Candles(ctx context.Context, q store.CandleQuery) (store.Candle
 		Candles []store.Candle
 		Next    time.Time
 	}
-	err := c.Get(ctx, "/v1/candles", query, &result)
+	patient := *c
+	patient.http.Timeout += candleWait
+	err := patient.Get(ctx, "/v1/candles", query, &result)
 	return store.CandlePage(result), err
 }
 
@@ -219,7 +221,7 @@ func (c *Client) explainFailure(ctx context.Context, err error) error {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("cannot reach a node at %s: connection refused; start the node or check the URL", c.URL())
 	case errors.As(err, &network) && network.Timeout():
-		return fmt.Errorf("the node at %s did not respond within %s; check its log", c.URL(), clientTimeout)
+		return fmt.Errorf("the node at %s did not respond within %s; check its log", c.URL(), c.http.Timeout)
 	}
 	if wrapper := new(url.Error); errors.As(err, &wrapper) {
 		err = wrapper.Err // the message already includes the URL

@@ -29,7 +29,7 @@ func storeRules() []Rule {
 		Worst:    Failing,
 		evaluate: checkStore,
 		Meaning:  "Signed prices stay in the journal until the database accepts them.",
-		Remedy: "Check GP_DATABASEURL and the database server's log. " +
+		Remedy: "Check GP_DATABASEURL and, with Postgres, the database server's log. " +
 			"If rows are rejected, fix the constraint, trigger or missing partition.",
 	}, {
 		Name:     "rows",

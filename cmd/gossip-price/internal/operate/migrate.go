@@ -135,6 +135,10 @@ func migrate(ctx context.Context, env *cli.Env, o migrations.Options) ([]string,
 		fmt.Fprintf(env.Stderr, "running for %s: %.80s...\n", running.Round(time.Second), statement)
 	}
 	statements, err := migrations.Run(ctx, o)
+	if errors.Is(err, migrations.ErrIndexUnfinished) && ctx.Err() == nil { // Compose starts no node if migrate fails
+		fmt.Fprintln(env.Stderr, "warning:", err)
+		return append(statements, "-- an index is unfinished"), nil
+	}
 	return append([]string{}, statements...), err
 }
 
