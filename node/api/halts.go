@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 
@@ -24,6 +25,19 @@ func listHalts(ctx context.Context, n Node, r *request) (Halts, error) {
 		}
 	}
 	return halts, nil
+}
+
+// latestPriceOrHalt is latestPrice, with a 404 that says whether the pair is halted.
+func latestPriceOrHalt(ctx context.Context, n Node, r *request) (Latest, error) {
+	historical := !r.at.IsZero() // today's halt doesn't explain a gap in the past
+	latest, err := latestPrice(ctx, n, r)
+	if historical || !errors.Is(err, ErrNotFound) {
+		return latest, err
+	}
+	current, _ := n.Latest(pairOrDefault(n, r.pair)) // reports a halt even without a price
+	problem := problemOf(err)
+	problem.Halted = current.Halted
+	return Latest{}, problem
 }
 
 // HaltedPairs returns the pairs that most of the nodes report as halted. Halts aren't signed, so a node that doesn't

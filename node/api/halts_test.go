@@ -68,3 +68,25 @@ func TestHaltedPairIsServedAfterARestart(t *testing.T) {
 		}
 	}
 }
+
+// withoutPrices is a node that has no prices, and whose sources report a halt of EUR-USD.
+type withoutPrices struct{ *fake }
+
+func (withoutPrices) Latest(pair price.Pair) (history.Latest, error) {
+	return history.Latest{Halted: pair == "EUR-USD"}, api.ErrNotFound
+}
+
+func (withoutPrices) PriceAt(context.Context, price.Pair, time.Time) (consensus.Row, error) {
+	return consensus.Row{}, api.ErrNotFound
+}
+
+func TestMissingLatestPriceReportsAHalt(t *testing.T) {
+	t.Parallel()
+	_, get := serve(t, withoutPrices{newFake(t)})
+	for query, want := range map[string]bool{"pair=EUR-USD": true, "pair=ETH-USD": false, "pair=EUR-USD&at=-1h": false} {
+		got := get("/v1/prices/latest?" + query)
+		if got.Code != http.StatusNotFound || strings.Contains(got.Body.String(), `"halted":true`) != want {
+			t.Errorf("%s: got %d %s, want 404 with halted %t", query, got.Code, got.Body, want)
+		}
+	}
+}

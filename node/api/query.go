@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -22,6 +23,7 @@ import (
 
 const (
 	maxQuery     = 1 << 10 // bytes
+	maxListQuery = 8 << 10 // bytes, on a route that takes a list of pairs
 	maxLimit     = 500     // results per response
 	defaultLimit = 100
 	defaultEvery = time.Hour
@@ -29,10 +31,11 @@ const (
 
 // query holds a request's parsed parameters.
 type query struct {
-	now              time.Time  // reference for relative times such as -2h
-	pair             price.Pair // empty means all pairs or the first, depending on the route
-	id               []byte     // ID or ID prefix; empty matches all
-	since, until, at time.Time  // zero if not specified
+	now              time.Time           // reference for relative times such as -2h
+	pair             price.Pair          // empty means all pairs or the first, depending on the route
+	pairs            map[price.Pair]bool // nil if not specified
+	id               []byte              // ID or ID prefix; empty matches all
+	since, until, at time.Time           // zero if not specified
 	every            time.Duration
 	cursor           store.Cursor
 	limit            int
@@ -63,8 +66,12 @@ func parseQuery(r *http.Request, names []string) (query, error) {
 // repeated parameters instead of silently ignoring them. An empty or whitespace-only query value is treated
 // as absent.
 func rawParameters(r *http.Request, names []string) (map[string]string, error) {
-	if len(r.URL.RawQuery) > maxQuery {
-		return nil, problemf(http.StatusRequestURITooLong, "query string is longer than %d bytes", maxQuery)
+	limit := maxQuery
+	if slices.Contains(names, "pairs") {
+		limit = maxListQuery
+	}
+	if len(r.URL.RawQuery) > limit {
+		return nil, problemf(http.StatusRequestURITooLong, "query string is longer than %d bytes", limit)
 	}
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -138,6 +145,10 @@ var parameters = map[string]parameter{
 		description: "Pair name, such as ETH-USD or eth/usd.",
 		set:         setter(input.Pair, func(q *query) *price.Pair { return &q.pair }),
 	},
+	"pairs": {
+		description: "Comma-separated list of pairs, such as ETH-USD,BTC-USD.",
+		set:         setter(parsePairs, func(q *query) *map[price.Pair]bool { return &q.pairs }),
+	},
 	"id": {
 		description: "Price ID: 0x followed by 64 hex digits. /v1/rounds also accepts a prefix of even length.",
 		pattern:     `^(0x)?([0-9a-fA-F]{2}){1,32}$`,
@@ -198,6 +209,26 @@ func endParameter(description string) parameter {
 		q.until, err = parseTime(input.TimeBefore, text, q.now)
 		return err
 	}}
+}
+
+func parsePairs(list string) (map[price.Pair]bool, error) {
+	pairs := map[price.Pair]bool{}
+	for name := range strings.SplitSeq(list, ",") {
+		pair, err := input.Pair(name)
+		if err != nil {
+			return nil, fmt.Errorf("pair %.40q: %w", name, err)
+		}
+		pairs[pair] = true
+	}
+	return pairs, nil
+}
+
+// selects reports whether the request names a pair, in either pair or pairs. Naming none selects all.
+func (q *query) selects(pair price.Pair) bool {
+	if q.pair == "" && q.pairs == nil {
+		return true
+	}
+	return pair == q.pair || q.pairs[pair]
 }
 
 // parseID parses a price ID or an ID prefix.

@@ -145,6 +145,7 @@ type problemError struct {
 	Title  string `json:"title"`
 	Status int    `json:"status"`
 	Detail string `json:"detail"`
+	Halted bool   `json:"halted,omitempty"` // a halt explains why there is no latest price
 }
 
 func (p problemError) Error() string { return p.Detail }

@@ -45,7 +45,7 @@ func (s *Server) priceRoutes() []route {
 			path:     "/v1/prices/latest",
 			summary:  "Get a pair's latest price, or its price at a given time.",
 			params:   []string{"pair", "at", "verify"},
-			endpoint: jsonEndpoint(s, latestPrice),
+			endpoint: jsonEndpoint(s, latestPriceOrHalt),
 		},
 		{
 			path:     "/v1/prices",
@@ -105,7 +105,7 @@ func (s *Server) roundRoutes() []route {
 		{
 			path:     streamPath,
 			summary:  "Stream prices as Server-Sent Events when they are signed and when they are stored.",
-			params:   []string{"pair"},
+			params:   []string{"pair", "pairs"},
 			endpoint: endpoint{media: mediaStream, serve: s.serveStream},
 		},
 		{

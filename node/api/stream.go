@@ -81,7 +81,7 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request, q query) er
 	}
 	s.streams.open.Inc()
 	defer s.streams.open.Dec()
-	err = s.streams.sendEvents(w, r, node.Feed(), q.pair)
+	err = s.streams.sendEvents(w, r, node.Feed(), q.selects)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		s.streams.dropped.Inc()
 	}
@@ -103,9 +103,8 @@ func askToReconnect(w http.ResponseWriter, reason string) {
 	send(w, mediaStream, http.StatusOK, body)
 }
 
-// sendEvents streams a pair's events until the client disconnects, a write fails or the server stops. An
-// empty pair selects all pairs.
-func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed, pair price.Pair) error {
+// sendEvents streams the selected pairs' events until the client disconnects, a write fails or the server stops.
+func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed, selects func(price.Pair) bool) error {
 	control := http.NewResponseController(w)
 	_ = control.SetReadDeadline(time.Time{}) // a stream outlives readTimeout
 	ticker := time.NewTicker(keepAlive)
@@ -128,7 +127,7 @@ func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed,
 		_ = control.SetWriteDeadline(time.Now().Add(batchTimeout))
 		_, _ = io.WriteString(w, notice)
 		for i, e := range events {
-			if pair == "" || pair == e.pair {
+			if selects(e.pair) {
 				_, _ = io.WriteString(w, feed.idLine(first+uint64(i))+e.text)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
@@ -192,4 +193,35 @@ func TestStreamsBeyondTheLimitAreRejected(t *testing.T) {
 			r.close()
 		}
 	})
+}
+
+func TestStreamSendsOnlyTheListedPairs(t *testing.T) {
+	t.Parallel()
+	node := newFake(t)
+	runVirtual(t, node, func(t *testing.T, p *pipeListener) {
+		node.feed = api.NewFeed(time.Now(), node.Recorded)
+		long := "?pairs=" + strings.Repeat("A-USD,", 1000) + "C-USD"
+		for _, query := range []string{"?pairs=c/usd,A-USD,NONE-USD", "?pair=A-USD&pairs=C-USD", long} {
+			stream := p.follow(t, query, "")
+			for _, pair := range []price.Pair{"A-USD", "B-USD", "C-USD"} {
+				row := node.rows[0]
+				row.Pair = pair
+				node.feed.Certified(row)
+			}
+			stream.expect("certificate", "A-USD")
+			stream.expect("certificate", "C-USD")
+			stream.close()
+		}
+	})
+}
+
+func TestStreamRejectsABadList(t *testing.T) {
+	t.Parallel()
+	_, get := serve(t, newFake(t))
+	for count, want := range map[int]string{100: "OOPS", 2000: "longer than 8192 bytes"} {
+		got := get("/v1/stream?pairs=" + strings.Repeat("A-USD,", count) + "OOPS")
+		if got.Code/100 != 4 || !strings.Contains(got.Body.String(), want) {
+			t.Errorf("%d pairs and a bad one: got %d %s, want a client error with %q", count, got.Code, got.Body, want)
+		}
+	}
 }
