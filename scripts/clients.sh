@@ -14,7 +14,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 readonly ROOT=$PWD PYTHON=${PYTHON:-/usr/bin/python3}
 export PYTHONDONTWRITEBYTECODE=1 PYTHONUNBUFFERED=1
 export npm_config_audit=false npm_config_fund=false npm_config_prefer_offline=true npm_config_update_notifier=false
-devnet='' example=''
+readonly RELEASE=fab73d3 # the last release that can't stream a list of pairs
+readonly RELEASED=${XDG_CACHE_HOME:-$HOME/.cache}/gossip-price/gossip-price-$RELEASE
+servers=() example=''
 
 # stop ends the given processes and waits for them. It ignores empty arguments.
 stop() {
@@ -28,8 +30,8 @@ stop() {
 
 cleanup() {
   local status=$?
-  stop "$example" "$devnet"
-  [ "$status" = 0 ] || [ ! -f "$tmp/devnet.log" ] || tail -v "$tmp/devnet.log" >&2
+  stop "$example" "${servers[@]}"
+  [ "$status" = 0 ] || [ ! -f "$tmp/devnet.log" ] || tail -v "$tmp"/*.log >&2
   rm -rf "$tmp"
 }
 
@@ -40,32 +42,60 @@ need_node() {
 }
 
 need_python() {
-  local packages=(python3-ecdsa python3-pycryptodome mypy flake8)
-  "$PYTHON" -c 'import Cryptodome, ecdsa, flake8, mypy' 2>/dev/null && return
+  local packages=(python3-ecdsa python3-pycryptodome python3-pip python3-setuptools python3-wheel mypy flake8)
+  "$PYTHON" -c 'import Cryptodome, ecdsa, flake8, mypy, setuptools, wheel, pip' 2>/dev/null && return
   if [ "$PYTHON" != /usr/bin/python3 ] || ! can_install; then
-    die "$PYTHON is missing modules: pip install ecdsa pycryptodomex mypy flake8; on Debian: apt-get install ${packages[*]}"
+    die "$PYTHON is missing modules: pip install ecdsa pycryptodomex setuptools wheel mypy flake8; on Debian: apt-get install ${packages[*]}"
   fi
   apt_install "${packages[@]}"
 }
 
+# url_of prints the URL that a server has logged: url_of NAME
+url_of() { sed -nE 's#.*(Status page: http://|"addr":")(127\.0\.0\.1:[0-9]+).*#http://\2#p' "$tmp/$1.log" | sed -n 1p; }
+
+# has_prices reports whether the last server to start has stored more than one round: has_prices NAME
 has_prices() {
-  kill -0 "$devnet" 2>/dev/null || die "the devnet exited"
-  TEST_URL=$(sed -n 's|.*Status page: \(http://[^/]*\)/.*|\1|p' "$tmp/devnet.log")
-  [ -n "$TEST_URL" ] &&
-    curl -fs -m 5 -o /dev/null "$TEST_URL/v1/prices/latest?pair=ETH-USD" &&
-    curl -fs -m 5 -o /dev/null "$TEST_URL/v1/prices/latest?pair=BTC-USD"
+  local url
+  kill -0 "${servers[-1]}" 2>/dev/null || die "the $1 exited"
+  url=$(url_of "$1")
+  [ -n "$url" ] && [[ $(curl -fs -m 5 "$url/v1/prices?pair=ETH-USD&limit=2") == *round_time*round_time* ]]
 }
 
-# start_devnet exports TEST_BINARY, TEST_URL and TEST_ROSTER for the tests.
-start_devnet() {
-  export TEST_BINARY=$tmp/gossip-price TEST_URL TEST_ROSTER=$tmp/.gossip-price/devnet/roster.txt
+# serve starts a server, and waits for its prices: serve NAME COMMAND...
+serve() {
+  : >"$tmp/$1.log"
+  "${@:2}" >>"$tmp/$1.log" 2>&1 &
+  servers+=($!)
+  wait_for 60 "the $1 has prices" has_prices "$1"
+}
+
+build_release() {
+  [ ! -x "$RELEASED" ] || return 0
+  mkdir "$tmp/source"
+  git -c safe.directory="$ROOT" archive "$RELEASE" | tar -x -C "$tmp/source" ||
+    die "released commit $RELEASE is missing from this clone: run git fetch --unshallow"
+  go build -C "$tmp/source" -o "$RELEASED" ./cmd/gossip-price
+}
+
+# start_servers starts a devnet, its mirror and a release's devnet, and exports the TEST_ variables for the tests.
+start_servers() {
+  local data=$tmp/.gossip-price/devnet
+  local devnet=(devnet --api 127.0.0.1:0 --interval 2s --pairs 'ETH-USD,BTC-USD,SOL-USD' --prices global/source/eth-usd-coinbase-1m.csv)
+  export TEST_BINARY=$tmp/gossip-price TEST_ROSTER=$data/roster.txt TEST_URL TEST_MIRROR_URL TEST_RELEASE_URL
+  export GP_APIORIGINS='*' GP_DATABASEURL='' GP_FEEDS='' # the browser test serves its page from a random port
   go build -o "$TEST_BINARY" ./cmd/gossip-price
-  : >"$tmp/devnet.log"
-  # The browser test serves its page from a random port.
-  GP_APIORIGINS='*' GP_DATABASEURL='' GP_FEEDS='' "$TEST_BINARY" devnet --api 127.0.0.1:0 --data "$(dirname "$TEST_ROSTER")" \
-    --interval 2s --pairs ETH-USD,BTC-USD --prices global/source/eth-usd-coinbase-1m.csv >>"$tmp/devnet.log" 2>&1 &
-  devnet=$!
-  wait_for 60 "the devnet has prices" has_prices
+  build_release
+  # Both devnets get the same keys, so that one roster verifies them.
+  mkdir -p "$data"
+  "$RELEASED" "${devnet[@]}" --data "$data" --duration 1s >"$tmp/keys.log" 2>&1
+  cp -Rp "$data" "$tmp/release"
+  serve release "$RELEASED" "${devnet[@]}" --data "$tmp/release"
+  TEST_RELEASE_URL=$(url_of release)
+  serve devnet "$TEST_BINARY" "${devnet[@]}" --data "$data"
+  TEST_URL=$(url_of devnet)
+  serve mirror "$TEST_BINARY" mirror --follow --from "$TEST_URL" --signers "$TEST_ROSTER" --network devnet \
+    --database "sqlite:$tmp/mirror.db" --addr 127.0.0.1:0
+  TEST_MIRROR_URL=$(url_of mirror)
 }
 
 # local_block prints a code block with the devnet's URL, and with $tmp as the home directory: local_block FILE TEXT
@@ -77,11 +107,17 @@ has_lines() {
   return 1
 }
 
+start_example() {
+  : >"$tmp/output"
+  "$@" >>"$tmp/output" &
+  example=$!
+}
+
+await_line() { wait_for 30 "the example has printed $1" grep -qE "$1" "$tmp/output"; }
+
 # first_lines prints the first lines of a command that doesn't exit, and then stops it: first_lines COUNT COMMAND...
 first_lines() {
-  : >"$tmp/output"
-  "${@:2}" >>"$tmp/output" &
-  example=$!
+  start_example "${@:2}"
   wait_for 30 "the example has printed $1 lines" has_lines "$1"
   stop "$example"
   example=''
@@ -114,7 +150,13 @@ check_typescript() {
   local_block docs/guides/clients.md 'import { readFileSync }' >latest.mts
   [ "$(wc -l <latest.mts)" -le 5 ] || die "the guide's first example is longer than five lines"
   cp latest.mts stream.mts
-  local_block docs/guides/clients.md 'for await' >>stream.mts
+  local_block docs/guides/clients.md 'for await (const { roundTime' >>stream.mts
+  head -n 3 latest.mts | tee list.mts >history.mts
+  local_block docs/guides/clients.md 'for await (const update' >>list.mts
+  local_block docs/guides/clients.md 'const time' >>history.mts
+  head -n 1 latest.mts >switch.mts
+  local_block docs/guides/clients.md 'import { Client, GossipPriceError' |
+    sed "s|https://alpha.example|$TEST_RELEASE_URL|; s|https://beta.example|$TEST_URL|; s|60_000|8_000|" >>switch.mts
   head -n 1 latest.mts >verify.mts
   local_block docs/guides/clients.md 'import { GossipPriceError' >>verify.mts
   # This compiles only if the package's types are found, and make the maximum age mandatory.
@@ -122,8 +164,27 @@ check_typescript() {
   "$ROOT/deploy/typescript/node_modules/.bin/tsc" --strict --module nodenext --target es2022 ./*.mts
   expect '^[0-9.]+ [0-9]+n$' "$(node latest.mjs)"
   first_lines 3 node stream.mjs
+  start_example node list.mjs
+  await_line '^BTC-USD [0-9.]+$'
+  stop "$example"
+  expect 'Z [0-9.]+$' "$(node history.mjs)"
   expect '^malformed - id does not match' "$(node verify.mjs)"
 }
+
+# install_python_package follows the guide: it installs from a git URL and from a checkout, into $tmp/venv.
+install_python_package() (
+  mkdir -p "$tmp/checkout/docs/examples" # pip builds in place
+  cp -R "$ROOT/docs/examples/python" "$tmp/checkout/docs/examples"
+  cd "$tmp/checkout"
+  git init -q
+  git add .
+  git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm test
+  "$PYTHON" -m venv --without-pip "$tmp/venv"
+  # The environment borrows pip and the dependencies from $PYTHON, so nothing is downloaded.
+  "$PYTHON" -c 'import sys; print(*sys.path, sep="\n")' >"$(echo "$tmp"/venv/lib/*/site-packages)/borrowed.pth"
+  local_block docs/guides/clients.md 'pip install' |
+    sed "s|https://HOST/REPOSITORY|file://$PWD|; s|^pip install|$tmp/venv/bin/python -m & -q --no-index --no-build-isolation|" | bash -e
+)
 
 check_python() {
   say "Python: flake8, mypy, tests ($("$PYTHON" --version))"
@@ -136,10 +197,25 @@ check_python() {
   cd "$ROOT"
   local_block docs/guides/clients.md 'python3 docs/' | sed "s|^python3|$PYTHON|" >"$tmp/script.sh"
   expect 'Z ETH-USD [0-9.]+$' "$(bash "$tmp/script.sh")"
+  install_python_package
   cd "$tmp/price-demo"
-  cp "$ROOT/docs/examples/python/gossip_price.py" .
   local_block docs/guides/clients.md 'from pathlib' >example.py
-  first_lines 3 "$PYTHON" example.py
+  first_lines 3 "$tmp/venv/bin/python" example.py
+  head -n 4 example.py >more.py
+  local_block docs/guides/clients.md 'from datetime' >>more.py
+  start_example "$tmp/venv/bin/python" more.py
+  await_line '^BTC-USD [0-9.]+$'
+  stop "$example"
+}
+
+# check_switching stops the first node of the guide's example, which must then use the second.
+check_switching() {
+  say "TypeScript: switching to another node"
+  PASSWORD=example start_example node "$tmp/price-demo/switch.mjs"
+  await_line "^$TEST_RELEASE_URL [0-9.]+$"
+  stop "${servers[0]}"
+  servers[0]=''
+  await_line "^$TEST_URL [0-9.]+$"
 }
 
 main() {
@@ -149,10 +225,11 @@ main() {
   need_python
   tmp=$(mktemp -d)
   trap cleanup EXIT
-  start_devnet
+  start_servers
   install_package
   check_typescript
   check_python
+  check_switching
   say "passed in $SECONDS s"
 }
 

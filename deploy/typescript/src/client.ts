@@ -1,13 +1,19 @@
 import { GossipPriceError, HALTED, fail } from './errors.js'
-import { events, get, isTemporary, readAll, sleep } from './http.js'
-import { isObject, matches, parseJSON, parseTime } from './parse.js'
-import { type AgeOptions, type VerifiedPrice, Verifier, type VerifierOptions, checkRequest } from './verifier.js'
+import { Follower, type PairUpdate } from './follower.js'
+import { priceAt, pricesBetween } from './history.js'
+import { type Endpoint, getJSON } from './http.js'
+import { type Report, buildReports, fetchTogether } from './report.js'
+import { Subscription } from './subscription.js'
+import { checkDelays, checkMaxAge, checkPair, parseDate, parseHeaders, parsePairs, parseURL } from './usage.js'
+import { type AgeOptions, type ProvenPrice, RowChecker, type VerifiedPrice, type VerifierOptions, checkAge } from './verifier.js'
 
 export interface ClientOptions extends VerifierOptions {
   /** The base URL of a node or mirror, which may include a path prefix. */
   url: string
-  /** The time limit for fetching the latest price. Default: 10,000. */
+  /** The time limit for each request other than a stream. Default: 10,000. */
   timeoutMs?: number
+  /** Sent with every request, such as `Authorization` for a proxy. */
+  headers?: Readonly<Record<string, string>>
 }
 
 export interface FetchOptions extends AgeOptions {
@@ -22,127 +28,115 @@ export interface StreamOptions extends FetchOptions {
   retryMs?: number
 }
 
-const MAX_RETRY_MS = 30_000
-const DIAGNOSIS_MS = 2_000 // short, because the caller of a failed stream is waiting to switch nodes
+export interface RangeOptions extends Pick<FetchOptions, 'signal'> {
+  /** The earliest round time, inclusive. */
+  from: Date
+  /** The end of the range, exclusive. */
+  to: Date
+}
 
-/** Reads prices from one node, and verifies every price that it returns. */
+/** Reads prices from one node, and verifies every price that it returns. Only `stream` retries failed requests. */
 export class Client {
-  readonly #url: URL
-  readonly #timeoutMs: number
-  readonly #verifier: Verifier
+  readonly #node: Endpoint
+  readonly #checker: RowChecker
 
-  constructor({ url, timeoutMs = 10_000, ...options }: ClientOptions) {
+  constructor({ url, timeoutMs = 10_000, headers = {}, ...options }: ClientOptions) {
     checkDelays({ timeoutMs })
-    this.#url = parseURL(url)
-    this.#timeoutMs = timeoutMs
-    this.#verifier = new Verifier(options)
+    this.#node = { url: parseURL(url), headers: parseHeaders(headers), timeoutMs }
+    this.#checker = new RowChecker(options)
   }
 
-  /** Fetches and verifies a pair's latest price. It doesn't retry. */
+  /** Fetches a pair's latest price. */
   async latest(pair: string, options: FetchOptions): Promise<VerifiedPrice> {
-    checkRequest(pair, options)
-    return this.#latest(pair, options, this.#timeoutMs)
+    checkPair(pair)
+    checkMaxAge(options)
+    return (await this.#latest(pair, options)).price
   }
 
-  async #latest(pair: string, options: FetchOptions, timeoutMs: number): Promise<VerifiedPrice> {
-    const deadline = performance.now() + timeoutMs
-    const url = new URL(`v1/prices/latest?pair=${pair}`, this.#url)
-    const body = parseJSON(await readAll(get(url, {}, () => deadline - performance.now(), options.signal)))
-    const { proof, halted } = isObject(body) ? body : {}
+  async #latest(pair: string, { maxAgeMs, signal }: FetchOptions, withinMs = Infinity): Promise<ProvenPrice> {
+    const node = { ...this.#node, timeoutMs: Math.min(this.#node.timeoutMs, withinMs) }
+    const { proof, halted } = await getJSON(node, `v1/prices/latest?pair=${pair}`, signal)
     try {
-      return this.#verifier.verify(proof, pair, options)
+      return this.#checker.check(proof, pair, maxAgeMs)
     } catch (error) {
       if (halted !== true || !(error instanceof GossipPriceError) || error.code !== 'stale') throw error
-      fail('stale', `the price is more than ${options.maxAgeMs} ms old: ${HALTED}`)
+      throw new GossipPriceError('stale', `the ${pair} price is more than ${maxAgeMs} ms old: ${HALTED}`, 0, true)
     }
   }
 
   /**
-   * Yields a pair's latest price and then each new one, in ascending order of round and at most once per round.
-   * It reconnects as needed, and skips to the latest price if the node has dropped events. It throws if a row is
-   * invalid, or if no new price arrives for `maxAgeMs`.
+   * Fetches the last price whose round started at or before `time`. Its age counts up to `time`. A node can withhold
+   * a round, so `maxAgeMs` limits which earlier prices it can return instead.
    */
-  async *stream(pair: string, options: StreamOptions): AsyncGenerator<VerifiedPrice, void> {
-    checkRequest(pair, options)
+  async at(pair: string, time: Date, options: FetchOptions): Promise<VerifiedPrice> {
+    checkPair(pair)
+    checkMaxAge(options)
+    const at = parseDate('time', time)
+    if (at > Date.now() + this.#checker.clockSkewMs) fail('usage', `time ${time.toISOString()} is in the future: pass a past time`)
+    const price = await priceAt(this.#node, this.#checker, pair, at, options.signal)
+    checkAge(price, options.maxAgeMs, at)
+    return price
+  }
+
+  /** Yields a pair's stored prices, newest first, and fetches pages as needed. It can't detect a withheld round. */
+  async *range(pair: string, options: RangeOptions): AsyncGenerator<VerifiedPrice, void> {
+    checkPair(pair)
+    const [from, to] = [parseDate('from', options?.from), parseDate('to', options?.to)]
+    if (from > to) fail('usage', `the range from ${options.from.toISOString()} to ${options.to.toISOString()} is reversed: swap them`)
+    yield* pricesBetween(this.#node, this.#checker, pair, [from, to], options.signal)
+  }
+
+  /**
+   * Returns the latest prices as the `report` argument of the contract's `read` (one pair), `readMany` or `update`.
+   * It throws `mismatch` unless they were signed together.
+   */
+  async report(pairs: string | readonly string[], options: FetchOptions): Promise<Report> {
+    const reports = await this.reports(pairs, options)
+    if (reports[0] && reports.length === 1) return reports[0]
+    const groups = reports.map(({ prices }) => prices.map(({ pair }) => pair).join()).join(' and ')
+    fail('mismatch', `the latest prices of ${groups} were signed separately: call reports() to get a report for each group`)
+  }
+
+  /** Like `report`, but returns one report for each group of prices that were signed together. */
+  async reports(pairs: string | readonly string[], options: FetchOptions): Promise<Report[]> {
+    const list = parsePairs(pairs)
+    checkMaxAge(options)
+    const proven = await fetchTogether(list, (pair) => this.#latest(pair, options))
+    for (const { price } of proven) checkAge(price, options.maxAgeMs) // the first ones have aged since
+    return buildReports(proven)
+  }
+
+  /**
+   * Follows several pairs over one connection. A pair without a fresh price yields one `StalePair`, and resumes with
+   * its next price. It throws if a row is invalid, or once every pair is stale.
+   */
+  stream(pairs: readonly string[], options: StreamOptions): AsyncGenerator<PairUpdate, void>
+  /**
+   * Yields a pair's latest price and then each new one, in ascending order of round and at most once per round.
+   * It reconnects as needed, and can skip rounds. It throws if a row is invalid, or if the last price is older than
+   * `maxAgeMs` and the node has no fresh one. It waits up to `maxAgeMs` for the first price.
+   */
+  stream(pair: string, options: StreamOptions): AsyncGenerator<VerifiedPrice, void>
+  async *stream(pairs: string | readonly string[], options: StreamOptions): AsyncGenerator<PairUpdate, void> {
+    const list = parsePairs(pairs)
+    checkMaxAge(options)
     const { maxAgeMs, signal, idleTimeoutMs = 30_000, retryMs = 2_000 } = options
     checkDelays({ idleTimeoutMs, retryMs })
-    const url = new URL(`v1/stream?pair=${pair}`, this.#url)
-    const headers = new Headers()
-    let deadline = performance.now() + maxAgeMs
-    const remaining = (): number => deadline - performance.now()
-    let lastRound = -1
-    let behind = true // the node may have a price that the stream won't send
-    let delay = retryMs
-    let problem: GossipPriceError | undefined // the first connection failure since the last price
-
-    // Old rows are normal after a reconnect, and a node returns 404 until it has a price for the pair.
-    const skip = (error: unknown): undefined => {
-      if (!(error instanceof GossipPriceError) || (error.code !== 'stale' && error.status !== 404)) throw error
-    }
-
-    while (remaining() > 0) {
-      const connected = performance.now()
-      try {
-        for await (const event of events(get(url, headers, () => Math.min(idleTimeoutMs, remaining()), signal))) {
-          const [id, kind, data = ''] = [event.get('id'), event.get('event'), event.get('data')]
-          const reads: (() => VerifiedPrice | Promise<VerifiedPrice>)[] = []
-          behind ||= kind === 'missed'
-          if (behind) reads.push(() => this.latest(pair, options))
-          if ((kind === 'certificate' || kind === 'stored') && !isPast(data, lastRound)) {
-            reads.push(() => this.#verifier.verify(data, pair, options))
-          }
-
-          // Each price is verified just before it is yielded, so that it can't expire in between.
-          for (const read of reads) {
-            const price = await Promise.resolve().then(read).catch(skip)
-            signal?.throwIfAborted()
-            if (!price || price.roundTime.getTime() <= lastRound) continue
-            lastRound = price.roundTime.getTime()
-            yield price
-            deadline = performance.now() + maxAgeMs
-            delay = retryMs
-            problem = undefined
-          }
-          behind = false
-          if (matches(id, /^[!-~]{1,128}$/)) headers.set('Last-Event-ID', id)
-        }
-      } catch (error) {
-        if (!(error instanceof GossipPriceError) || (error.code !== 'connection' && !isTemporary(error.status))) throw error
-        if (remaining() > 10) problem ??= error // otherwise the deadline interrupted a healthy connection
-      }
-      if (performance.now() - connected > MAX_RETRY_MS) delay = retryMs
-      await sleep(Math.min(Math.min(delay, MAX_RETRY_MS) * (1 - Math.random() / 2), remaining()), signal)
-      signal?.throwIfAborted()
-      delay *= 2
-    }
-
-    // The stream has no event for a halt, so only a new request shows whether there is one now.
-    await this.#latest(pair, options, Math.min(this.#timeoutMs, DIAGNOSIS_MS)).catch((error: unknown) => {
-      if (!(error instanceof GossipPriceError)) throw error
-      if (!problem || error.message.endsWith(HALTED)) problem = error
+    signal?.throwIfAborted()
+    const subscription = new Subscription(this.#node, list, { idleTimeoutMs, retryMs, signal })
+    const follower = new Follower(list, subscription, {
+      maxAgeMs,
+      retryMs,
+      verify: (row, pair) => this.#checker.check(row, pair, maxAgeMs).price,
+      latest: async (pair, withinMs) => (await this.#latest(pair, options, withinMs)).price,
     })
-    fail('stale', `no new ${pair} price for ${maxAgeMs} ms: ${problem?.message ?? 'check the node or raise maxAgeMs'}`)
-  }
-}
-
-/** Reports whether an unverified row can be discarded. Verifying the thousands that a node replays would stall the stream. */
-function isPast(data: string, lastRound: number): boolean {
-  const row = parseJSON(data)
-  return isObject(row) && parseTime(row.round_time) <= lastRound
-}
-
-function parseURL(text: string): URL {
-  try {
-    if (matches(text, /^https?:\/\/[^@?#]+$/)) return new URL(text.replace(/\/?$/, '/'))
-  } catch {
-    // Reported below, without the URL, which could contain a password.
-  }
-  fail('usage', "set url to the node's base URL without credentials or a query, such as 'http://127.0.0.1:9000'")
-}
-
-function checkDelays(delays: Record<string, number>): void {
-  for (const [name, ms] of Object.entries(delays)) {
-    // setTimeout fires immediately for longer delays.
-    if (typeof ms !== 'number' || !(ms > 0 && ms < 2 ** 31)) fail('usage', `set ${name} to a positive number below 2^31`)
+    try {
+      for await (const update of follower.updates()) {
+        signal?.throwIfAborted()
+        if (!update.error || Array.isArray(pairs)) yield update
+      }
+    } finally {
+      await subscription.close()
+    }
   }
 }

@@ -1,8 +1,27 @@
-import { GossipPriceError, HALTED, fail, malformed, quote } from './errors.js'
-import { MAX_LENGTH } from './parse.js'
+import { GossipPriceError, HALTED, fail, isTemporary, malformed, quote } from './errors.js'
+import { MAX_LENGTH, isObject, parseJSON } from './parse.js'
+
+/** How to reach a node. */
+export interface Endpoint {
+  readonly url: URL
+  readonly headers: Readonly<Record<string, string>>
+  readonly timeoutMs: number
+}
+
+/** Fetches a JSON object within the node's time limit. Any other JSON value counts as an empty object. */
+export async function getJSON(
+  node: Endpoint, path: string, signal?: AbortSignal, maxLength = MAX_LENGTH,
+): Promise<Record<string, unknown>> {
+  const deadline = performance.now() + node.timeoutMs
+  const text = await readAll(get(node, path, () => deadline - performance.now(), signal), maxLength)
+  const body = parseJSON(text, maxLength)
+  return isObject(body) ? body : {}
+}
 
 /** Yields a response body in chunks. `timeout` returns the milliseconds allowed for the next wait. */
-export async function* get(url: URL, headers: HeadersInit, timeout: () => number, signal?: AbortSignal): AsyncGenerator<string> {
+export async function* get(node: Endpoint, path: string, timeout: () => number, signal?: AbortSignal): AsyncGenerator<string, void> {
+  const { headers } = node
+  const url = new URL(path, node.url)
   const controller = new AbortController()
   const abort = (): void => controller.abort()
   async function bounded<T>(step: () => Promise<T>): Promise<T> {
@@ -14,8 +33,9 @@ export async function* get(url: URL, headers: HeadersInit, timeout: () => number
       return await step()
     } catch (error) {
       signal?.throwIfAborted()
-      const reason = controller.signal.aborted ? 'timed out' : `failed (${String((error as Error).cause ?? error)})`
-      fail('connection', `the request to ${url.href} ${reason}: check the URL, the node and, for browsers, GP_APIORIGINS`)
+      const reason = controller.signal.aborted ? 'timed out' : `failed (${redact(String((error as Error).cause ?? error), node)})`
+      const fix = "check the URL, the node and, for browsers, GP_APIORIGINS and a proxy's password"
+      fail('connection', `the request to ${url.href} ${reason}: ${fix}`)
     } finally {
       clearTimeout(timer)
     }
@@ -32,18 +52,16 @@ export async function* get(url: URL, headers: HeadersInit, timeout: () => number
 
   signal?.addEventListener('abort', abort)
   try {
+    // Following a redirect would send the headers to another server.
     // Cloudflare Workers reject redirect: 'error'. With 'manual', browsers hide the redirect's status.
     const response = await bounded(() => fetch(url, { headers, redirect: 'manual', signal: controller.signal }))
     if (response.type === 'opaqueredirect' || [301, 302, 303, 307, 308].includes(response.status)) {
       fail('connection', `${url.href} redirects, and the client doesn't follow redirects: use the final URL`)
     }
     if (!response.ok) {
-      const body = await readAll(chunks(response)).catch(() => '')
+      const body = await readAll(chunks(response), MAX_LENGTH).then(parseJSON).catch(() => undefined)
       signal?.throwIfAborted()
-      const detail = quote(/"detail":"((?:[^"\\]|\\.)*)"/.exec(body)?.[1] ?? response.statusText)
-      let fix = isTemporary(response.status) ? 'retry or use another node' : 'check the URL and the pair'
-      if (response.status === 404 && detail.includes(' is halted')) fix = HALTED
-      throw new GossipPriceError('http', `${url.href} returned ${response.status} ${detail}: ${fix}`, response.status)
+      throw statusError(node, url, response, isObject(body) ? body : {})
     }
     yield* chunks(response)
   } finally {
@@ -52,13 +70,31 @@ export async function* get(url: URL, headers: HeadersInit, timeout: () => number
   }
 }
 
-export const isTemporary = (status: number): boolean => status >= 500 || status === 408 || status === 429
+function statusError(node: Endpoint, url: URL, response: Response, problem: Record<string, unknown>): GossipPriceError {
+  const { status, statusText } = response
+  if (status === 401 || status === 403) { // omit the response, which could quote a decoded password
+    return new GossipPriceError('http', `${url.href} returned ${status}: check the credentials in headers`, status)
+  }
+  const detail = typeof problem.detail === 'string' ? problem.detail : statusText
+  // Older nodes report a halt only in the text.
+  const halted = status === 404 && (problem.halted ?? detail.includes(' is halted')) === true
+  let fix = isTemporary(status) ? 'retry or use another node' : 'check the URL and the pair'
+  if (halted) fix = HALTED
+  return new GossipPriceError('http', `${url.href} returned ${status} ${quote(redact(detail, node))}: ${fix}`, status, halted)
+}
 
-export async function readAll(chunks: AsyncIterable<string>): Promise<string> {
+/** Removes header values from text that a server may have echoed. It goes by word, to catch a token without its "Bearer". */
+function redact(text: string, { headers }: Endpoint): string {
+  const words = Object.values(headers).flatMap((value) => value.match(/\S+/g) ?? [])
+  const longestFirst = words.sort((a, b) => b.length - a.length)
+  return longestFirst.reduce((rest, word) => rest.replaceAll(word, '***'), text)
+}
+
+async function readAll(chunks: AsyncIterable<string>, maxLength: number): Promise<string> {
   let text = ''
   for await (const chunk of chunks) {
     text += chunk
-    if (text.length > MAX_LENGTH) malformed('the response is longer than 64 KiB')
+    if (text.length > maxLength) malformed(`the response is longer than ${maxLength / 1024} KiB`)
   }
   return text
 }

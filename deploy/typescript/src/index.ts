@@ -1,3 +1,5 @@
-export { Client, type ClientOptions, type FetchOptions, type StreamOptions } from './client.js'
+export { Client, type ClientOptions, type FetchOptions, type RangeOptions, type StreamOptions } from './client.js'
 export { type ErrorCode, GossipPriceError } from './errors.js'
+export type { PairUpdate, StalePair } from './follower.js'
+export type { Report } from './report.js'
 export { type AgeOptions, type VerifiedPrice, Verifier, type VerifierOptions } from './verifier.js'

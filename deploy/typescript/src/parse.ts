@@ -23,8 +23,8 @@ export function parseTime(value: unknown): number {
 }
 
 /** Parses JSON and rejects duplicate keys, because parsers disagree on which value wins. */
-export function parseJSON(text: string): unknown {
-  if (text.length > MAX_LENGTH) malformed('the JSON is longer than 64 KiB')
+export function parseJSON(text: string, maxLength = MAX_LENGTH): unknown {
+  if (text.length > maxLength) malformed(`the JSON is longer than ${maxLength / 1024} KiB`)
   let value: unknown
   try {
     value = JSON.parse(text)

@@ -1,6 +1,7 @@
 import { TypedDataEncoder, concat, id, keccak256, parseUnits, recoverAddress } from 'ethers'
 import { fail, malformed, quote } from './errors.js'
 import { MAX_SIGNERS, type Roster, isObject, matches, parseAddress, parseJSON, parseRoster, parseTime } from './parse.js'
+import { checkMaxAge, checkPair } from './usage.js'
 
 export interface VerifierOptions {
   /** The network's name (`GP_NETWORK`). */
@@ -31,6 +32,17 @@ export interface VerifiedPrice {
   readonly observedTime: Date
 }
 
+/** A verified price, with what a contract needs to verify it again. */
+export interface ProvenPrice {
+  readonly price: VerifiedPrice
+  readonly proposer: string
+  readonly proof: readonly string[]
+  /** The Merkle root, which identifies the certificate. */
+  readonly root: string
+  /** Only the members' signatures, sorted by signer. */
+  readonly signatures: readonly string[]
+}
+
 const PRICE = [
   { name: 'pair', type: 'string' }, { name: 'price', type: 'uint256' }, { name: 'round', type: 'uint64' },
   { name: 'observedAt', type: 'uint64' }, { name: 'proposer', type: 'address' },
@@ -38,6 +50,7 @@ const PRICE = [
 const PRICES = [{ name: 'root', type: 'bytes32' }]
 const DECIMAL = /^(0|[1-9]\d{0,19})(\.\d{0,17}[1-9])?$/ // rule 2.2
 const MAX_PROOF = 20
+const MAX_RECOVERED = 1024
 const HALF_ORDER = 0x7fffffffffffffffffffffffffffffff5d576e7357a4501ddfe92f46681b20a0n // of secp256k1
 
 /**
@@ -45,9 +58,25 @@ const HALF_ORDER = 0x7fffffffffffffffffffffffffffffff5d576e7357a4501ddfe92f46681
  * It doesn't validate the values of other fields, and never returns them.
  */
 export class Verifier {
+  readonly #checker: RowChecker
+
+  constructor(options: VerifierOptions) {
+    this.#checker = new RowChecker(options)
+  }
+
+  /** Returns the price in a row (JSON text or a parsed object), or throws unless it is valid, for `pair` and fresh. */
+  verify(input: unknown, pair: string, options: AgeOptions): VerifiedPrice {
+    checkPair(pair)
+    checkMaxAge(options)
+    return this.#checker.check(input, pair, options.maxAgeMs).price
+  }
+}
+
+/** Implements Verifier, and also gives the rest of this package the proof. */
+export class RowChecker {
   readonly #network: string
   readonly #roster: Roster
-  readonly #clockSkewMs: number
+  readonly clockSkewMs: number
 
   constructor({ network, roster, quorum = 3, clockSkewMs = 5_000 }: VerifierOptions) {
     if (!matches(network, /^[!-~]+$/)) fail('usage', "set network to the network's name, such as 'devnet'")
@@ -56,12 +85,10 @@ export class Verifier {
     if (!Number.isFinite(clockSkewMs) || clockSkewMs < 0) fail('usage', 'set clockSkewMs to 0 or more')
     this.#network = network
     this.#roster = parseRoster(roster, quorum)
-    this.#clockSkewMs = clockSkewMs
+    this.clockSkewMs = clockSkewMs
   }
 
-  /** Returns the price in a row (JSON text or a parsed object), or throws unless it is valid, for `pair` and fresh. */
-  verify(input: unknown, pair: string, options: AgeOptions): VerifiedPrice {
-    checkRequest(pair, options)
+  check(input: unknown, pair: string, maxAgeMs: number): ProvenPrice {
     const row = typeof input === 'string' ? parseJSON(input) : input
     if (!isObject(row) || typeof row.network !== 'string' || typeof row.pair !== 'string') malformed('the data is not a row')
     if (!Object.keys(row).every((key) => /^[a-z0-9_]*$/.test(key))) malformed('the row has an invalid key')
@@ -85,50 +112,71 @@ export class Verifier {
     if (!Array.isArray(proof) || proof.length > MAX_PROOF || !proof.every((hash) => matches(hash, /^0x[0-9a-f]{64}$/))) {
       malformed(`proof is not a list of up to ${MAX_PROOF} hashes`)
     }
-    const root = proof.reduce((hash, sibling) => keccak256(concat([hash, sibling].sort())), digest)
-    const signers = checkSignatures(row.sign_data, TypedDataEncoder.hash(domain, { Prices: PRICES }, { root }))
+    const root = proof.reduce(hashPair, digest)
+    const signed = checkSignatures(row.sign_data, TypedDataEncoder.hash(domain, { Prices: PRICES }, { root }))
     const { members, quorum } = this.#roster(round)
-    const count = signers.filter((signer) => members.has(signer)).length
+    const signatures = signed.filter(({ signer }) => members.has(signer)).map(({ signature }) => signature)
+    const count = signatures.length
     if (count < quorum) fail('quorum', `${count} of the required ${quorum} members signed: check that the roster is current`)
 
-    // The round selects the members, so its age counts too. Otherwise removed members could sign a fresh
-    // observed_time into a round from their term.
-    const age = Date.now() - Math.min(round, observedAt)
     const ahead = Math.max(round, observedAt) - Date.now()
-    if (ahead > this.#clockSkewMs) fail('future', `the price is dated ${ahead} ms in the future: check this machine's clock`)
-    if (age > options.maxAgeMs) {
-      fail('stale', `the price is ${age} ms old, and maxAgeMs is ${options.maxAgeMs}: try another node or raise maxAgeMs`)
-    }
+    if (ahead > this.clockSkewMs) fail('future', `the price is dated ${ahead} ms in the future: check this machine's clock`)
     const [roundTime, observedTime] = [new Date(round), new Date(observedAt)]
-    return { id: digest, network: this.#network, pair, price, priceE18, roundTime, observedTime }
+    const verified = { id: digest, network: this.#network, pair, price, priceE18, roundTime, observedTime }
+    checkAge(verified, maxAgeMs)
+    return { price: verified, proposer, proof, root, signatures }
   }
 }
 
-/** Checks the arguments that JavaScript callers can omit or mistype. */
-export function checkRequest(pair: string, options: AgeOptions | undefined): void {
-  if (!matches(pair, /^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$/)) fail('usage', "write the pair in uppercase, such as 'ETH-USD'")
-  if (typeof options?.maxAgeMs !== 'number' || !(options.maxAgeMs > 0)) fail('usage', 'pass a maximum age: { maxAgeMs: 60_000 }')
+/**
+ * Returns the Unix milliseconds from which a price's age counts. The round selects the members, so its age counts too.
+ * Otherwise removed members could sign a fresh observed_time into a round from their term.
+ */
+export const datedAt = (price: VerifiedPrice): number => Math.min(price.roundTime.getTime(), price.observedTime.getTime())
+
+export function checkAge(price: VerifiedPrice, maxAgeMs: number, asOf = Date.now()): void {
+  const age = asOf - datedAt(price)
+  if (age > maxAgeMs) {
+    fail('stale', `the ${price.pair} price is ${age} ms old, and maxAgeMs is ${maxAgeMs}: try another node or raise maxAgeMs`)
+  }
 }
 
-/** Returns the signers in sign_data. Every signature must be valid, including those from non-members. */
-function checkSignatures(list: unknown, digest: string): string[] {
+/** Returns the parent of two nodes in a Merkle tree. */
+export const hashPair = (a: string, b: string): string => keccak256(concat([a, b].sort()))
+
+interface Signed {
+  signer: string
+  signature: string
+}
+
+/** Returns the entries of sign_data. Every signature must be valid, including those from non-members. */
+function checkSignatures(list: unknown, digest: string): Signed[] {
   if (!Array.isArray(list) || !list.length || list.length > MAX_SIGNERS) malformed(`want 1 to ${MAX_SIGNERS} signatures`)
-  const signers: string[] = []
+  const signed: Signed[] = []
   for (const entry of list as unknown[]) {
     if (!isObject(entry) || Object.keys(entry).length !== 2) malformed('a sign_data entry is not a signer and a signature')
     const signer = parseAddress(entry.signer) ?? malformed('a signer is not an address')
-    if (signer <= (signers.at(-1) ?? '')) malformed('the signers are not sorted and unique')
-    if (recover(digest, entry.signature) !== signer) fail('signature', `the signature of ${signer} is invalid: try another node`)
-    signers.push(signer)
+    if (signer <= (signed.at(-1)?.signer ?? '')) malformed('the signers are not sorted and unique')
+    const { signature } = entry
+    if (typeof signature !== 'string' || recover(digest, signature) !== signer) {
+      fail('signature', `the signature of ${signer} is invalid: try another node`)
+    }
+    signed.push({ signer, signature })
   }
-  return signers
+  return signed
 }
 
-function recover(digest: string, signature: unknown): string | undefined {
+/** Signers by digest and signature. A certificate's prices share their signatures, and recovering one is slow. */
+const recovered = new Map<string, string>()
+
+function recover(digest: string, signature: string): string | undefined {
   // ethers also accepts compact signatures, other values of v and some high values of s. The protocol doesn't.
   if (!matches(signature, /^0x[0-9a-f]{128}1[bc]$/) || BigInt(`0x${signature.slice(66, 130)}`) > HALF_ORDER) return undefined
   try {
-    return recoverAddress(digest, signature).toLowerCase()
+    const signer = recovered.get(digest + signature) ?? recoverAddress(digest, signature).toLowerCase()
+    if (recovered.size >= MAX_RECOVERED) recovered.clear()
+    recovered.set(digest + signature, signer)
+    return signer
   } catch {
     return undefined
   }

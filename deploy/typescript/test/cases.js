@@ -11,11 +11,11 @@ const wallets = Array.from({ length: 32 }, (_, i) => new Wallet(id(`gossip-price
 export const roster = wallets.slice(0, 4).map((wallet, i) => `${wallet.address} # node${i}\n`).join('')
 
 /** Returns a row with valid signatures for any values. `round` and `observed` are in seconds before `now`. */
-function sign({ price = '1.5', round = 10, observed = round, keys = [0, 1, 2], depth = 1 } = {}) {
+export function sign({ pair = 'ETH-USD', price = '1.5', round = 10, observed = round, keys = [0, 1, 2], depth = 1 } = {}) {
   const domain = { name: 'gossip-price', version: '2', salt: id(network) }
   const types = { pair: 'string', price: 'uint256', round: 'uint64', observedAt: 'uint64', proposer: 'address' }
   const digest = TypedDataEncoder.hash(domain, { Price: Object.entries(types).map(([name, type]) => ({ name, type })) }, {
-    pair: 'ETH-USD', price: parseUnits(price, 18), round: now / 1000 - round, observedAt: now - observed * 1000,
+    pair, price: parseUnits(price, 18), round: now / 1000 - round, observedAt: now - observed * 1000,
     proposer: wallets[0].address,
   })
   const proof = Array.from({ length: depth }, (_, i) => id(`leaf ${i}`))
@@ -23,7 +23,7 @@ function sign({ price = '1.5', round = 10, observed = round, keys = [0, 1, 2], d
   const signed = TypedDataEncoder.hash(domain, { Prices: [{ name: 'root', type: 'bytes32' }] }, { root })
   const signers = keys.map((i) => wallets[i]).sort((a, b) => (BigInt(a.address) < BigInt(b.address) ? -1 : 1))
   return {
-    id: digest, network, pair: 'ETH-USD', price, first_signer: wallets[0].address, proof,
+    id: digest, network, pair, price, first_signer: wallets[0].address, proof,
     round_time: new Date(now - round * 1000).toISOString(), observed_time: new Date(now - observed * 1000).toISOString(),
     sign_data: signers.map((wallet) => ({ signer: wallet.address, signature: wallet.signingKey.sign(signed).serialized })),
     lowest: '1', highest: '2', observers: 4,
@@ -32,6 +32,7 @@ function sign({ price = '1.5', round = 10, observed = round, keys = [0, 1, 2], d
 
 /** Consecutive rounds with the prices 0.5, 1.5, 2.5 and so on. */
 export const rounds = [0, 1, 2, 3, 4].map((i) => sign({ price: `${i}.5`, round: 10 - i }))
+export const btcRounds = [0, 1, 2, 3, 4].map((i) => sign({ pair: 'BTC-USD', price: `${i}.25`, round: 10 - i }))
 export const staleRow = sign({ round: 61 })
 
 const row = vectors.rows.find(({ pair }) => pair === 'ETH-USD')
@@ -162,5 +163,5 @@ export const cases = [
 ]
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  console.log(JSON.stringify({ network, now, roster, rounds, staleRow, cases }))
+  console.log(JSON.stringify({ network, now, roster, rounds, btcRounds, staleRow, cases }))
 }

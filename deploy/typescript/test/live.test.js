@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { Client } from '../dist/index.js'
 import { cases, network } from './cases.js'
+import { collect } from './mock.js'
 
 const { TEST_URL: url, TEST_ROSTER: rosterPath, TEST_BINARY: binary } = process.env
 const live = { skip: !url && 'run scripts/clients.sh', timeout: 90_000 }
@@ -43,6 +44,28 @@ test('latest and stream work against a devnet', live, async () => {
   await assert.rejects(client.latest('NONE-USD', options), { code: 'http', status: 404 })
   await assert.rejects(new Client({ ...devnet, network: 'other' }).latest('BTC-USD', options), { code: 'mismatch' })
 })
+
+for (const variable of ['TEST_URL', 'TEST_MIRROR_URL', 'TEST_RELEASE_URL']) {
+  test(`lists, history and reports work against ${variable}`, live, async (t) => {
+    const { mock } = t.mock.method(globalThis, 'fetch')
+    const client = new Client({ ...devnet, url: process.env[variable] })
+    const options = { maxAgeMs: 60_000 }
+    const got = { 'ETH-USD': [], 'BTC-USD': [], 'NONE-USD': [] }
+    for await (const update of client.stream(Object.keys(got), options)) {
+      got[update.pair].push(update.error?.code ?? update)
+      if (got['ETH-USD'].length >= 2 && got['BTC-USD'].length >= 2) break
+    }
+    assert.deepEqual(got['NONE-USD'], ['stale'])
+    const unfiltered = mock.calls.some(({ arguments: [url] }) => url.search === '')
+    assert.equal(unfiltered, variable === 'TEST_RELEASE_URL')
+
+    const [newer, older] = await collect(client.range('ETH-USD', { from: new Date(0), to: new Date() }))
+    assert.deepEqual(await client.at('ETH-USD', older.roundTime, options), older)
+    assert.deepEqual((await collect(client.range('ETH-USD', { from: older.roundTime, to: newer.roundTime }))).at(-1), older)
+    const reports = await client.reports(['ETH-USD', 'BTC-USD'], options)
+    assert.deepEqual(reports.flatMap(({ prices }) => prices.map(({ pair }) => pair)), ['BTC-USD', 'ETH-USD'])
+  })
+}
 
 test('a browser reads the devnet from another origin', live, async (t) => {
   // The idle timeout is shorter than a round. That forces reconnects, whose Last-Event-ID needs a CORS preflight.

@@ -1,10 +1,19 @@
 import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
+import { SigningKey } from 'ethers'
 import { GossipPriceError, Verifier } from '../dist/index.js'
 import { cases, network, now, roster, vectors } from './cases.js'
 
 mock.method(Date, 'now', () => now)
 const fresh = { maxAgeMs: 60_000 }
+
+// This test comes first, because the others fill the cache. They then show that it admits no invalid row.
+test("a certificate's signatures are recovered once for all its pairs", (t) => {
+  const { mock } = t.mock.method(SigningKey, 'recoverPublicKey')
+  const verifier = new Verifier({ network, roster })
+  for (const row of vectors.rows) verifier.verify(row, row.pair, fresh)
+  assert.equal(mock.callCount(), vectors.rows[0].sign_data.length)
+})
 
 test('rows and rosters', () => {
   for (const { name, roster, row, want } of cases) {

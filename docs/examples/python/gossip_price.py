@@ -17,24 +17,27 @@ All durations are in seconds.
 """
 
 import argparse
+import copy
 import http.client
 import io
 import json
 import math
+import queue
 import random
 import re
 import socket
 import sys
+import threading
 import time
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import closing, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
-from itertools import chain
+from functools import lru_cache
 from pathlib import Path
-from typing import Any, Literal, TypeGuard, cast
-from urllib.parse import urlsplit
+from typing import Any, Literal, TypeGuard, cast, overload
+from urllib.parse import quote, urlsplit
 
 import ecdsa  # type: ignore[import]
 from Cryptodome.Hash import keccak
@@ -43,22 +46,32 @@ MAX_BYTES = 64 * 1024  # of a response, event or row; real ones are under 8 KiB
 MAX_SIGNERS = 31
 MAX_PROOF = 20
 MAX_RETRY = 30.0
-DIAGNOSIS_TIMEOUT = 2.0  # short, because the caller of a failed stream is waiting to switch nodes
+MAX_LIST_BYTES = 7500  # of the pairs in a URL; nodes and nginx accept 8 KiB
+PAGE_ROWS = 100
+MAX_PAGE_BYTES = 1024 * 1024
+MAX_EMPTY_PAGES = 100  # consecutive ones; otherwise a faulty node could page forever
+POLL_INTERVAL = 0.25  # how often a stream checks whether a price has expired, or it was closed
+DIAGNOSIS_TIMEOUT = 2.0  # short, because the caller may be holding an expired price
+RESERVED_HEADER = r"(?i)accept-encoding|connection|content-length|expect|host|keep-alive|last-event-id|transfer-encoding|upgrade"
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 FOREVER = datetime.max.replace(tzinfo=UTC)
-# Ends the message of an error that a halt explains. A halt isn't signed, so it changes nothing but the message.
+# Ends the message of an error that a halt explains.
 HALTED = "the node reports a halt, such as a closed market, so wait for it to end"
 
 Code = Literal["usage", "roster", "connection", "http", "malformed", "signature", "quorum", "mismatch", "stale", "future"]
 
 
 class GossipPriceError(Exception):
-    """A failure of the kind given by code. status is the HTTP status if code is "http", and otherwise 0."""
+    """A failure of the kind given by code. status is the HTTP status if code is "http", and otherwise 0.
 
-    def __init__(self, code: Code, message: str, status: int = 0) -> None:
+    halted is true if the node blames a halt, such as a closed market. A halt isn't signed, so it never changes the code.
+    """
+
+    def __init__(self, code: Code, message: str, status: int = 0, halted: bool = False) -> None:
         super().__init__(message)
         self.code = code
         self.status = status
+        self.halted = halted
 
     def __reduce__(self) -> tuple[Any, ...]:  # by default, pickle passes only the message to __init__
         return type(self), (self.code, str(self)), self.__dict__
@@ -75,6 +88,14 @@ class VerifiedPrice:
     price_e18: int  # the price multiplied by 10**18
     round_time: datetime
     observed_time: datetime
+
+
+@dataclass(frozen=True)
+class StalePair:
+    """Reports that a pair has no fresh price. Stop using its last one."""
+
+    pair: str
+    error: GossipPriceError
 
 
 class Verifier:
@@ -122,16 +143,10 @@ class Verifier:
         if count < quorum:
             raise GossipPriceError("quorum", f"{count} of the required {quorum} members signed: check that the roster is current")
 
-        # The round selects the members, so its age counts too. Otherwise removed members could sign a fresh
-        # observed_time into a round from their term.
-        age = time.time() - min(price.round_time, price.observed_time).timestamp()
         ahead = max(price.round_time, price.observed_time).timestamp() - time.time()
         if ahead > self._clock_skew:
             raise GossipPriceError("future", f"the price is dated {ahead:.1f} s in the future: check this machine's clock")
-        if age > max_age:
-            raise GossipPriceError(
-                "stale", f"the price is {age:.1f} s old, and the maximum age is {max_age:g} s: try another node or raise it"
-            )
+        _check_age(price, max_age, time.time())
         return price
 
     def _check_id(self, row: dict[str, Any]) -> tuple[VerifiedPrice, bytes]:
@@ -162,102 +177,386 @@ class Verifier:
 
 
 class Client:
-    """Reads prices from the node or mirror at url, and verifies every price that it returns."""
+    """Reads prices from the node or mirror at url, and verifies every price that it returns.
 
-    def __init__(self, url: str, verifier: Verifier, *, timeout: float = 10) -> None:
+    headers are sent with every request, such as Authorization for a proxy. Only stream retries failed requests.
+    """
+
+    def __init__(self, url: str, verifier: Verifier, *, timeout: float = 10, headers: Mapping[str, str] | None = None) -> None:
         _require(
             _matches(url, r"https?://([\w.-]+|\[[\da-fA-F:.]+\])(:\d{1,5})?(/[\w./%~-]*)?"),
             "set the URL to the node's base URL without credentials or a query, such as http://127.0.0.1:9000",
         )
         _require(0 < timeout < 1e6, "set timeout to a positive number below 1,000,000")
-        self._url = url.rstrip("/")
+        self._node = _Endpoint(url.rstrip("/"), timeout, _parse_headers({} if headers is None else headers))
         self._verifier = verifier
-        self._timeout = timeout
 
     def latest(self, pair: str, *, max_age: float) -> VerifiedPrice:
-        """Fetch and verify a pair's latest price. It doesn't retry."""
+        """Fetch a pair's latest price."""
         _check_request(pair, max_age)
-        return self._latest(pair, max_age, self._timeout)
-
-    def _latest(self, pair: str, max_age: float, timeout: float) -> VerifiedPrice:
-        deadline = time.monotonic() + timeout
-        with closing(_get(f"{self._url}/v1/prices/latest?pair={pair}", {}, lambda: deadline - time.monotonic())) as chunks:
-            body = _parse_json(_read_all(chunks))
-        fields = body if isinstance(body, dict) else {}
+        body = self._node.get_json(f"/v1/prices/latest?pair={pair}")
         try:
-            return self._verifier.verify(fields.get("proof"), pair, max_age=max_age)
+            return self._verifier.verify(body.get("proof"), pair, max_age=max_age)
         except GossipPriceError as error:
-            if fields.get("halted") is not True or error.code != "stale":
+            if body.get("halted") is not True or error.code != "stale":
                 raise
-            raise GossipPriceError("stale", f"the price is more than {max_age:g} s old: {HALTED}") from None
+            raise GossipPriceError("stale", f"the {pair} price is more than {max_age:g} s old: {HALTED}", halted=True) from None
 
+    def at(self, pair: str, when: datetime, *, max_age: float) -> VerifiedPrice:
+        """Fetch the last price whose round started at or before when. Its age counts up to that time.
+
+        A node can withhold a round, so max_age limits which earlier prices it can return instead.
+        """
+        _check_request(pair, max_age)
+        when = _to_utc("time", when)
+        _require(when.timestamp() <= time.time() + self._verifier._clock_skew, f"time {when} is in the future: pass a past time")
+        body = self._node.get_json(f"/v1/prices/latest?pair={pair}&at={_format_time(when)}")
+        price = self._verifier.verify(body.get("proof"), pair, max_age=math.inf)
+        if price.round_time > when:
+            raise _wrong_round(price, "after the requested time")
+        _check_age(price, max_age, when.timestamp())
+        return price
+
+    def range(self, pair: str, start: datetime, end: datetime) -> Generator[VerifiedPrice, None, None]:
+        """Yield a pair's stored prices from start (inclusive) to end (exclusive), newest first.
+
+        It fetches pages as needed. It can't detect a withheld round.
+        """
+        _check_request(pair, math.inf)
+        start, end = _to_utc("start", start), _to_utc("end", end)
+        _require(start <= end, f"the range from {start} to {end} is reversed: swap them")
+        since, until = _format_time(_round_up(start)), _format_time(_round_up(end))
+        path = f"/v1/prices?pair={pair}&since={since}&until={until}&limit={PAGE_ROWS}"
+        previous, empty_pages = FOREVER, 0
+        for rows in self._pages(path):
+            empty_pages += 1
+            for row in rows:
+                price = self._verifier.verify(row, pair, max_age=math.inf)
+                if not start <= price.round_time < end:
+                    raise _wrong_round(price, "outside the range")
+                if price.round_time > previous:
+                    raise _wrong_round(price, "out of order")
+                if price.round_time < previous:
+                    previous, empty_pages = price.round_time, 0
+                    yield price
+            if empty_pages >= MAX_EMPTY_PAGES:
+                raise GossipPriceError("malformed", "the node keeps returning pages without a new price: try another node")
+
+    def _pages(self, path: str) -> Iterator[list[object]]:
+        cursor = ""
+        while True:
+            page = self._node.get_json(path + cursor, MAX_PAGE_BYTES)
+            rows, following = page.get("prices"), page.get("next", "")
+            if not isinstance(rows, list):
+                raise _malformed("the response has no list of prices")
+            if page.get("junk"):
+                raise GossipPriceError("malformed", "the node can't read some rows in this range: try another node")
+            yield rows
+            if following is None:
+                return
+            if not _matches(following, r"[ -~]{1,512}"):
+                raise _malformed("the response has no valid cursor")
+            cursor = "&cursor=" + quote(following, safe="")
+
+    @overload
     def stream(
         self, pair: str, *, max_age: float, idle_timeout: float = 30, retry: float = 2
     ) -> Generator[VerifiedPrice, None, None]:
+        ...
+
+    @overload
+    def stream(
+        self, pair: list[str] | tuple[str, ...], *, max_age: float, idle_timeout: float = 30, retry: float = 2
+    ) -> Generator[VerifiedPrice | StalePair, None, None]:
+        ...
+
+    def stream(
+        self, pair: str | list[str] | tuple[str, ...], *, max_age: float, idle_timeout: float = 30, retry: float = 2
+    ) -> Generator[VerifiedPrice | StalePair, None, None]:
         """Yield a pair's latest price and then each new one, in ascending order of round and at most once per round.
 
-        It reconnects after an error or idle_timeout of silence, with a delay that doubles from retry up to 30 s.
-        If the node has dropped events, it skips to the latest price. It raises if a row is invalid, or if no new
-        price arrives for max_age.
+        It reconnects after an error or idle_timeout of silence, with a delay that doubles from retry up to 30 s, and
+        can skip rounds. It raises if a row is invalid, or if the last price is older than max_age and the node has
+        no fresh one. It waits up to max_age for the first price.
+
+        A list of pairs shares one connection. A pair without a fresh price then yields one StalePair, and resumes with
+        its next price. The stream raises once every pair is stale.
         """
-        _check_request(pair, max_age)
+        pairs = list(pair) if isinstance(pair, (list, tuple)) else [pair]
+        _require(len(pairs) > 0, "the list of pairs is empty: pass at least one, such as ETH-USD")
+        for name in pairs:
+            _check_request(name, max_age)
         _require(0 < idle_timeout < 1e6 and retry > 0, "set idle_timeout and retry to positive numbers below 1,000,000")
-        headers: dict[str, str] = {}
-        deadline = time.monotonic() + max_age
-        last_round = EPOCH
-        behind = True  # the node may have a price that the stream won't send
-        delay = retry
-        problem: GossipPriceError | None = None  # the first connection failure since the last price
+        pairs = list(dict.fromkeys(pairs))
+        with closing(_Subscription(self._node, pairs, idle_timeout, retry)) as subscription:
+            for update in _Follower(self, pairs, subscription, max_age, retry).updates():
+                if isinstance(update, VerifiedPrice) or not isinstance(pair, str):
+                    yield update
 
-        def remaining() -> float:
-            return deadline - time.monotonic()
+    def _within(self, seconds: float) -> "Client":
+        """Return a copy whose requests take at most that long."""
+        client = copy.copy(self)
+        client._node = replace(self._node, timeout=min(self._node.timeout, seconds))
+        return client
 
-        def attempt(read: Callable[..., VerifiedPrice], *args: object) -> Iterator[VerifiedPrice]:
-            """Read lazily, so that a price can't expire between being verified and being yielded."""
+
+class _Watch:
+    """What a stream knows about one pair."""
+
+    def __init__(self, pair: str, max_age: float) -> None:
+        self.pair = pair
+        self.round = EPOCH  # of the last price, if there is one
+        self.behind = False  # the node may have a price that the stream won't send
+        self.failure: GossipPriceError | None = None  # set once the price has expired and the node has failed to replace it
+        self._reported = False  # the caller knows that there is no fresh price
+        self._max_age = max_age
+        self._expiry = math.inf  # by the wall clock, which can be set back
+        self._deadline = time.monotonic() + max_age  # by the monotonic clock, which can stop while the machine sleeps
+
+    def remaining(self) -> float:
+        """Return the time until the price expires, or infinity once its expiry has been handled."""
+        return math.inf if self.failure else min(self._expiry - time.time(), self._deadline - time.monotonic())
+
+    def accept(self, price: VerifiedPrice) -> VerifiedPrice:
+        self.round = price.round_time
+        self.failure = None
+        self._reported = False
+        self._expiry = _dated_at(price) + self._max_age
+        self._deadline = time.monotonic() + self._expiry - time.time()
+        return price
+
+    def report_once(self, error: GossipPriceError) -> Iterator[StalePair]:
+        if not self._reported:
+            self._reported = True
+            yield StalePair(self.pair, error)
+
+
+class _Follower:
+    """Keeps each pair's price fresh, or reports that it can't.
+
+    It takes turns at fetching prices and at listening to the stream, so that neither starves the other. An expired pair is
+    reported only after both have had a turn, because a connection can die silently, and a slow caller leaves fresh prices unread.
+    """
+
+    def __init__(self, client: Client, pairs: list[str], subscription: "_Subscription", max_age: float, retry: float) -> None:
+        self._client = client
+        self._watches = [_Watch(pair, max_age) for pair in pairs]
+        self._by_pair = {watch.pair: watch for watch in self._watches}
+        self._subscription = subscription
+        self._max_age = max_age
+        self._retry = retry
+        self._delays = _backoff(retry)
+        self._catch_up_at = time.monotonic()
+
+    def updates(self) -> Iterator[VerifiedPrice | StalePair]:
+        """Verify each price just before it is yielded, so that it can't expire in between."""
+        while True:
+            yield from self._fetch_due()
+            yield from self._listen()
+            for watch in self._watches:
+                if watch.failure:
+                    yield from watch.report_once(watch.failure)
+            failures = [watch.failure for watch in self._watches if watch.failure]
+            if len(failures) == len(self._watches):
+                raise next((failure for failure in failures if not failure.halted), failures[0])
+
+    def _listen(self) -> Iterator[VerifiedPrice]:
+        """Yield the stream's new prices for one turn, which ends early if events were missed."""
+        end = time.monotonic() + POLL_INTERVAL
+        while (remaining := end - time.monotonic()) > 0:
+            event = self._subscription.next(remaining)
+            if event.get("event") == "missed":
+                for watch in self._watches:
+                    watch.behind = True
+                return
+            if _has_row(event) and (price := self._read(event.get("data", ""))):
+                yield price
+
+    def _read(self, text: str) -> VerifiedPrice | None:
+        """Return a row's price if it is wanted, new and fresh."""
+        row = _parse_json(text)
+        if not isinstance(row, dict) or not isinstance(row.get("pair"), str):
+            raise _malformed("the data is not a row")
+        # Every node can filter by a single pair, so another pair's row must then fail verification.
+        watch = self._watches[0] if len(self._watches) == 1 else self._by_pair.get(row["pair"])
+        if watch is None:
+            return None
+        # Verifying the thousands of old rows that a node replays would stall the stream.
+        start = _parse_time(row.get("round_time"))
+        if start and (start <= watch.round or time.time() - start.timestamp() > self._max_age):
+            return None
+        try:
+            return watch.accept(self._client._verifier.verify(text, watch.pair, max_age=self._max_age))
+        except GossipPriceError as error:
+            if error.code == "stale":
+                return None
+            raise
+
+    def _fetch_due(self) -> Iterator[VerifiedPrice | StalePair]:
+        """Fetch the pairs that have expired or are behind for one turn, the most urgent first."""
+        start = time.monotonic()
+        expired = sorted((watch for watch in self._watches if watch.remaining() <= 0), key=lambda watch: watch.round)
+        behind = [] if start < self._catch_up_at else [watch for watch in self._watches if watch.behind]
+        yielded = False
+        for watch in dict.fromkeys(expired + behind):
+            if time.monotonic() - start > DIAGNOSIS_TIMEOUT:
+                break
             try:
-                yield read(*args, max_age=max_age)
+                for update in self._fetch(watch):
+                    yielded = True
+                    yield update
+                self._delays = _backoff(self._retry)
             except GossipPriceError as error:
-                # Old rows are normal after a reconnect, and a node returns 404 until it has a price for the pair.
-                if error.code != "stale" and error.status != 404:
+                if not _is_outage(error):
                     raise
+                self._catch_up_at = time.monotonic() + next(self._delays)
+                self._give_up(self._watches, error)
+                return
+        if not yielded:  # if a whole turn found nothing, the remaining requests would only delay the bad news
+            self._give_up(expired)
 
-        while remaining() > 0:
+    def _fetch(self, watch: _Watch) -> Iterator[VerifiedPrice | StalePair]:
+        expired = watch.remaining() <= 0
+        try:
+            price = self._latest_with_retry(watch.pair)
+            if price.round_time > watch.round:
+                yield watch.accept(price)
+            elif expired:
+                watch.failure = self._stale_error(watch)
+        except GossipPriceError as error:
+            if _is_outage(error):
+                raise
+            if expired:
+                watch.failure = self._stale_error(watch, error)
+            elif error.code != "stale" and error.status != 404:
+                raise
+            elif watch.round == EPOCH:
+                yield from watch.report_once(self._stale_error(watch, error))
+        watch.behind = False
+
+    def _latest_with_retry(self, pair: str) -> VerifiedPrice:
+        """Retry once if there is time, so that a single failed request doesn't end a stream."""
+        start = time.monotonic()
+        until_expiry = max(0, min(watch.remaining() for watch in self._watches))
+        deadline = start + until_expiry + DIAGNOSIS_TIMEOUT
+        try:
+            return self._client._within(deadline - start).latest(pair, max_age=self._max_age)
+        except GossipPriceError as error:
+            failed_quickly = time.monotonic() - start < DIAGNOSIS_TIMEOUT / 2
+            if not _is_outage(error) or not failed_quickly:
+                raise
+        time.sleep(min(self._retry, POLL_INTERVAL))
+        return self._client._within(deadline - time.monotonic()).latest(pair, max_age=self._max_age)
+
+    def _give_up(self, watches: list[_Watch], cause: GossipPriceError | None = None) -> None:
+        """Fail those of the pairs that have expired, and leave their requests for later."""
+        for watch in watches:
+            if watch.remaining() <= 0:
+                watch.failure = self._stale_error(watch, cause)
+                watch.behind = True
+
+    def _stale_error(self, watch: _Watch, cause: GossipPriceError | None = None) -> GossipPriceError:
+        halted = cause is not None and cause.halted
+        reason = cause if halted else self._subscription.problem or cause
+        fix = reason or "check the node or raise the maximum age"
+        return GossipPriceError("stale", f"no {watch.pair} price from the last {self._max_age:g} s: {fix}", halted=halted)
+
+
+class _Subscription:
+    """A connection to /v1/stream that reconnects and resumes. It may also deliver rows of other pairs.
+
+    It reads in a thread, because http.client can't continue a response after a timeout.
+    """
+
+    def __init__(self, node: "_Endpoint", pairs: list[str], idle_timeout: float, retry: float) -> None:
+        self.problem: GossipPriceError | None = None  # the first connection failure since the last event
+        self._node = node
+        self._pairs = pairs
+        self._idle_timeout = idle_timeout
+        self._retry = retry
+        self._resume: dict[str, str] = {}  # the Last-Event-ID header
+        self._queue: queue.SimpleQueue[dict[str, str] | Exception] = queue.SimpleQueue()
+        self._demand = threading.Semaphore(0)  # the thread reads one event for each release
+        self._pending = True  # the thread owes an event
+        self._closed = threading.Event()
+        threading.Thread(target=self._run, name="gossip-price stream", daemon=True).start()
+
+    def next(self, timeout: float) -> dict[str, str]:
+        """Return the next event, or an empty one after the timeout."""
+        if not self._pending:
+            self._pending = True
+            self._demand.release()
+        try:
+            item = self._queue.get(timeout=timeout)
+        except queue.Empty:
+            return {}
+        self._pending = False
+        if isinstance(item, Exception):
+            raise item
+        return item
+
+    def close(self) -> None:
+        self._closed.set()
+        self._demand.release()
+
+    def _run(self) -> None:
+        try:
+            self._receive()
+        except Exception as error:  # next raises it in the caller's thread
+            self._queue.put(error)
+
+    def _put(self, event: dict[str, str]) -> None:
+        """Hand over an event, and wait until the next one is wanted."""
+        if not self._closed.is_set():
+            self._queue.put(event)
+            self._demand.acquire()
+
+    def _receive(self) -> None:
+        started = False
+        delays = _backoff(self._retry)
+        while not self._closed.is_set():
             connected = time.monotonic()
-            chunks = _get(f"{self._url}/v1/stream?pair={pair}", headers, lambda: min(idle_timeout, remaining()))
+            chunks = self._connect()
             try:
                 for event in _events(chunks):
-                    kind, data = event.get("event"), event.get("data", "")
-                    behind = behind or kind == "missed"
-                    reads = [attempt(self.latest, pair)] if behind else []
-                    if kind in ("certificate", "stored") and not _is_past(data, last_round):
-                        reads.append(attempt(self._verifier.verify, data, pair))
-                    for price in chain(*reads):
-                        if price.round_time > last_round:
-                            last_round = price.round_time
-                            yield price
-                            deadline, delay, problem = time.monotonic() + max_age, retry, None
-                    behind = False
+                    self.problem = None
+                    if not started:  # the stream doesn't send the prices from before it began
+                        self._put({"event": "missed"})
+                        started = True
+                    self._put(event)
+                    if _has_row(event):
+                        delays = _backoff(self._retry)
                     if _matches(event.get("id"), r"[!-~]{1,128}"):
-                        headers["Last-Event-ID"] = event["id"]
+                        self._resume["Last-Event-ID"] = event["id"]
             except GossipPriceError as error:
-                if error.code != "connection" and not _is_temporary(error.status):
+                if not _is_outage(error):
                     raise
-                if remaining() > 0:  # otherwise the deadline interrupted a healthy connection
-                    problem = problem or error
+                self.problem = self.problem or error
             finally:
                 chunks.close()
             if time.monotonic() - connected > MAX_RETRY:
-                delay = retry
-            time.sleep(max(0, min(min(delay, MAX_RETRY) * random.uniform(0.5, 1), remaining())))
-            delay = min(2 * delay, MAX_RETRY)
+                delays = _backoff(self._retry)
+            self._closed.wait(next(delays))
 
-        try:  # the stream has no event for a halt, so only a new request shows whether there is one now
-            self._latest(pair, max_age, min(self._timeout, DIAGNOSIS_TIMEOUT))
+    def _connect(self) -> Generator[bytes, None, None]:
+        """Request only the wanted pairs if possible, and otherwise all of them."""
+        names = ",".join(self._pairs)
+        if len(self._pairs) == 1:
+            yield from self._get(f"?pair={names}")
+            return
+        try:
+            if len(names) <= MAX_LIST_BYTES:
+                yield from self._get(f"?pairs={names}")
+                return
         except GossipPriceError as error:
-            if not problem or str(error).endswith(HALTED):
-                problem = error
-        fix = problem or "check the node or raise the maximum age"
-        raise GossipPriceError("stale", f"no new {pair} price for {max_age:g} s: {fix}")
+            is_older_node = error.status in (400, 414)
+            if not is_older_node:
+                raise
+        yield from self._get("")
+
+    def _get(self, query: str) -> Iterator[bytes]:
+        node = replace(self._node, headers=self._node.headers | self._resume)
+        return node.get(f"/v1/stream{query}", lambda: 0 if self._closed.is_set() else self._idle_timeout)
 
 
 class _Roster:
@@ -290,7 +589,7 @@ class _Roster:
             date = _parse_time(value)
             if date is None or date == EPOCH or name in dates:
                 raise ValueError(f"write {name}= once, with a time such as 2026-12-24T12:00:00Z")
-            dates[name] = date + timedelta(microseconds=-date.microsecond % 10**6)  # rounds start on whole seconds
+            dates[name] = _round_up(date)
         if dates and len(words) != 1:
             raise ValueError("put exactly one address or quorum=N before the dates")
         start = dates.get("from", EPOCH)
@@ -321,8 +620,55 @@ def _require(condition: bool, fix: str) -> None:
 
 
 def _check_request(pair: str, max_age: float) -> None:
-    _require(_matches(pair, r"[A-Z0-9]{1,12}-[A-Z0-9]{1,12}"), "write the pair in uppercase, such as ETH-USD")
+    is_pair = _matches(pair, r"[A-Z0-9]{1,12}-[A-Z0-9]{1,12}")
+    _require(is_pair, f"invalid pair {pair!r:.200}: write one pair in uppercase, such as ETH-USD")
     _require(isinstance(max_age, int | float) and max_age > 0, "set the maximum age to a positive number of seconds")
+
+
+def _parse_headers(headers: Mapping[str, str]) -> dict[str, str]:
+    """Return a copy of the headers. The errors of http.client would quote an invalid value."""
+    _require(isinstance(headers, Mapping), "set headers to a dict of names and values")
+    for name, value in headers.items():
+        shown = repr(re.split("[:=]", str(name))[0][:200])  # in case the name is a whole header line
+        _require(_matches(name, r"[\w!#$%&'*+.^`|~-]+"), f"header {shown} has an invalid name: use letters, digits and hyphens")
+        _require(not _matches(name, RESERVED_HEADER), f"header {shown} is reserved for the client: remove it")
+        _require(_matches(value, r"[\t -~]*"), f"header {shown} has an invalid value: use an ASCII string without line breaks")
+    return {name.title(): value for name, value in headers.items()}  # so that user-agent replaces User-Agent
+
+
+def _to_utc(name: str, when: datetime) -> datetime:
+    is_valid = isinstance(when, datetime) and when.utcoffset() is not None and when >= EPOCH and when.year < 9999
+    _require(is_valid, f"invalid {name} {when!r:.200}: pass a datetime from 1970 to 9998 with a time zone, such as tzinfo=UTC")
+    return when.astimezone(UTC)
+
+
+def _round_up(when: datetime) -> datetime:
+    """Round up to a whole second, which is when rounds start."""
+    return when + timedelta(microseconds=-when.microsecond % 10**6)
+
+
+def _format_time(when: datetime) -> str:
+    return f"{when:%Y-%m-%dT%H:%M:%SZ}"
+
+
+def _dated_at(price: VerifiedPrice) -> float:
+    """Return the Unix time from which a price's age counts.
+
+    The round selects the members, so its age counts too. Otherwise removed members could sign a fresh observed_time
+    into a round from their term.
+    """
+    return min(price.round_time, price.observed_time).timestamp()
+
+
+def _check_age(price: VerifiedPrice, max_age: float, as_of: float) -> None:
+    age = as_of - _dated_at(price)
+    if age > max_age:
+        problem = f"the {price.pair} price is {age:.1f} s old, and the maximum age is {max_age:g} s"
+        raise GossipPriceError("stale", f"{problem}: try another node or raise it")
+
+
+def _wrong_round(price: VerifiedPrice, problem: str) -> GossipPriceError:
+    return GossipPriceError("mismatch", f"the node returned round {price.round_time}, which is {problem}: try another node")
 
 
 def _malformed(problem: str) -> GossipPriceError:
@@ -333,7 +679,7 @@ def _matches(value: object, pattern: str) -> TypeGuard[str]:
     return isinstance(value, str) and re.fullmatch(pattern, value, re.ASCII) is not None
 
 
-def _parse_json(text: str | bytes) -> object:
+def _parse_json(text: str | bytes, max_bytes: int = MAX_BYTES) -> object:
     """Parse JSON and reject duplicate keys, because parsers disagree on which value wins."""
 
     def unique(pairs: list[tuple[str, object]]) -> dict[str, object]:
@@ -341,8 +687,8 @@ def _parse_json(text: str | bytes) -> object:
             raise _malformed("the JSON has a duplicate key")
         return dict(pairs)
 
-    if len(text) > MAX_BYTES:
-        raise _malformed("the JSON is longer than 64 KiB")
+    if len(text) > max_bytes:
+        raise _malformed(f"the JSON is longer than {max_bytes // 1024} KiB")
     try:
         return json.loads(text, object_pairs_hook=unique)
     except (ValueError, RecursionError):
@@ -396,16 +742,16 @@ def _check_signatures(entries: object, digest: bytes) -> list[bytes]:
             raise _malformed("a signer is not an address")
         if signers and signer <= signers[-1]:
             raise _malformed("the signers are not sorted and unique")
-        if _recover(digest, entry["signature"]) != signer:
+        signature = entry["signature"]
+        if not _matches(signature, r"0x[0-9a-f]{128}1[bc]") or _recover(digest, signature) != signer:
             raise GossipPriceError("signature", f"the signature of 0x{signer.hex()} is invalid: try another node")
         signers.append(signer)
     return signers
 
 
-def _recover(digest: bytes, signature: object) -> bytes | None:
-    """Return the address that signed a digest, or None unless the signature has a low s and a v of 27 or 28."""
-    if not _matches(signature, r"0x[0-9a-f]{128}1[bc]"):
-        return None
+@lru_cache(maxsize=1024)  # a certificate's prices share their signatures, and recovering one is slow
+def _recover(digest: bytes, signature: str) -> bytes | None:
+    """Return the address that signed a digest, or None unless the signature is valid and has a low s."""
     raw = bytes.fromhex(signature[2:])
     r, s, order = int.from_bytes(raw[:32], "big"), int.from_bytes(raw[32:64], "big"), ecdsa.SECP256k1.order
     if not (0 < r < order and 0 < s <= order // 2):
@@ -431,58 +777,100 @@ class _TimedSocket(io.RawIOBase):
         return True
 
     def readinto(self, buffer: Any) -> int:
-        seconds = self._timeout()
-        if seconds <= 0:
-            raise TimeoutError("timed out")
-        self._sock.settimeout(seconds)
-        return self._sock.recv_into(buffer)
+        deadline = time.monotonic() + self._timeout()
+        while (seconds := min(deadline - time.monotonic(), self._timeout())) > 0:  # closing a stream cuts its timeout to 0
+            self._sock.settimeout(min(seconds, POLL_INTERVAL))
+            with suppress(TimeoutError):
+                return self._sock.recv_into(buffer)
+        raise TimeoutError("timed out")
 
 
-def _get(url: str, headers: dict[str, str], timeout: Callable[[], float]) -> Generator[bytes, None, None]:
-    """Yield a response body in chunks. timeout returns the time allowed for the next wait."""
-    try:
-        parts = urlsplit(url)
-        connect = http.client.HTTPSConnection if parts.scheme == "https" else http.client.HTTPConnection
-        with closing(connect(parts.netloc, timeout=max(timeout(), 0.001))) as connection:
-            connection.request("GET", f"{parts.path}?{parts.query}", headers={"User-Agent": "gossip-price-python", **headers})
-            with http.client.HTTPResponse(cast(socket.socket, _TimedSocket(connection.sock, timeout))) as response:
-                response.begin()
-                chunks = iter(lambda: response.read1(MAX_BYTES), b"")
-                if response.status != 200:
-                    detail = response.reason
-                    with suppress(GossipPriceError):
-                        body = _parse_json(_read_all(chunks))
-                        detail = body.get("detail", detail) if isinstance(body, dict) else detail
-                    fix = "retry or use another node" if _is_temporary(response.status) else "check the URL and the pair"
-                    if response.status == 404 and " is halted" in str(detail):
-                        fix = HALTED
-                    raise GossipPriceError("http", f"{url} returned {response.status} {detail!r:.200}: {fix}", response.status)
-                yield from chunks
-                if response.length:  # read1 doesn't report a truncated body
-                    raise http.client.IncompleteRead(b"", response.length)
-    except (OSError, ValueError, OverflowError, http.client.HTTPException) as error:
-        message = f"the request to {url} failed ({error!r:.200}): check the URL and the node"
-        raise GossipPriceError("connection", message) from error
+@dataclass(frozen=True)
+class _Endpoint:
+    """Sends requests to a node. It never follows a redirect, which would send the headers to another server."""
+
+    url: str
+    timeout: float
+    headers: dict[str, str] = field(repr=False)
+
+    def get_json(self, path: str, max_bytes: int = MAX_BYTES) -> dict[str, object]:
+        deadline = time.monotonic() + self.timeout
+        with closing(self.get(path, lambda: deadline - time.monotonic())) as chunks:
+            return _read_object(chunks, max_bytes)
+
+    def get(self, path: str, timeout: Callable[[], float]) -> Generator[bytes, None, None]:
+        """Yield a response body in chunks. timeout returns the time allowed for the next wait."""
+        url = self.url + path
+        try:
+            base = urlsplit(self.url)
+            connect = http.client.HTTPSConnection if base.scheme == "https" else http.client.HTTPConnection
+            with closing(connect(base.netloc, timeout=max(timeout(), 0.001))) as connection:
+                connection.request("GET", base.path + path, headers={"User-Agent": "gossip-price-python", **self.headers})
+                with http.client.HTTPResponse(cast(socket.socket, _TimedSocket(connection.sock, timeout))) as response:
+                    response.begin()
+                    chunks = iter(lambda: response.read1(MAX_BYTES), b"")
+                    if response.status != 200:
+                        raise self._status_error(url, response, chunks)
+                    yield from chunks
+                    if response.length:  # read1 doesn't report a truncated body
+                        raise http.client.IncompleteRead(b"", response.length)
+        except (OSError, ValueError, OverflowError, http.client.HTTPException) as error:
+            cause = error if isinstance(error, OSError) else None  # the others can quote a response that echoes a header
+            reason = repr(cause) if cause else type(error).__name__
+            message = f"the request to {url} failed ({reason:.200}): check the URL and the node"
+            raise GossipPriceError("connection", message) from cause
+
+    def _status_error(self, url: str, response: http.client.HTTPResponse, chunks: Iterable[bytes]) -> GossipPriceError:
+        status = response.status
+        if status in (401, 403):  # omit the response, which could quote a decoded password
+            return GossipPriceError("http", f"{url} returned {status}: check the credentials in headers", status)
+        problem: dict[str, object] = {}
+        with suppress(GossipPriceError):
+            problem = _read_object(chunks, MAX_BYTES)
+        detail = str(problem.get("detail", response.reason))
+        halted = status == 404 and problem.get("halted", " is halted" in detail) is True  # older nodes have only the text
+        fix = "retry or use another node" if _is_temporary(status) else "check the URL and the pair"
+        if halted:
+            fix = HALTED
+        return GossipPriceError("http", f"{url} returned {status} {self._redact(detail)!r:.200}: {fix}", status, halted)
+
+    def _redact(self, text: str) -> str:
+        """Remove header values that a server may have echoed. It goes by word, to catch a token without its "Bearer"."""
+        for word in sorted(" ".join(self.headers.values()).split(), key=len, reverse=True):
+            text = text.replace(word, "***")
+        return text
 
 
-def _is_past(data: str, last_round: datetime) -> bool:
-    """Report whether an unverified row can be discarded. Verifying the thousands that a node replays would stall the stream."""
-    row = _parse_json(data)
-    start = _parse_time(row.get("round_time")) if isinstance(row, dict) else None
-    return start is not None and start <= last_round
+def _backoff(delay: float) -> Iterator[float]:
+    """Yield the delays before consecutive retries. They double, and have jitter."""
+    while True:
+        delay = min(delay, MAX_RETRY)
+        yield delay * random.uniform(0.5, 1)
+        delay *= 2
+
+
+def _has_row(event: dict[str, str]) -> bool:
+    return event.get("event") in ("certificate", "stored")
+
+
+def _is_outage(error: GossipPriceError) -> bool:
+    """Report whether the same request could succeed later."""
+    return error.code == "connection" or _is_temporary(error.status)
 
 
 def _is_temporary(status: int) -> bool:
     return status >= 500 or status in (408, 429)
 
 
-def _read_all(chunks: Iterable[bytes]) -> bytes:
+def _read_object(chunks: Iterable[bytes], max_bytes: int) -> dict[str, object]:
+    """Read a JSON object. Any other JSON value counts as an empty object."""
     body = b""
     for chunk in chunks:
         body += chunk
-        if len(body) > MAX_BYTES:
-            raise _malformed("the response is longer than 64 KiB")
-    return body
+        if len(body) > max_bytes:
+            raise _malformed(f"the response is longer than {max_bytes // 1024} KiB")
+    value = _parse_json(body, max_bytes)
+    return value if isinstance(value, dict) else {}
 
 
 def _events(chunks: Iterable[bytes]) -> Iterator[dict[str, str]]:
@@ -517,7 +905,7 @@ def main() -> int:
         client = Client(args.url, Verifier(args.network, roster, quorum=args.quorum))
         pair, max_age = args.pair, args.max_age
         for price in client.stream(pair, max_age=max_age) if args.stream else [client.latest(pair, max_age=max_age)]:
-            print(f"{price.round_time:%Y-%m-%dT%H:%M:%SZ} {price.pair} {price.price:f}", flush=True)
+            print(f"{_format_time(price.round_time)} {price.pair} {price.price:f}", flush=True)
     except GossipPriceError as error:
         print(f"{parser.prog}: {error}", file=sys.stderr)
         return 2 if error.code == "usage" else 1

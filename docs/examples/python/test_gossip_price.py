@@ -10,8 +10,10 @@ import subprocess
 import sys
 import threading
 import time
+import traceback
 import unittest
 from contextlib import closing, suppress
+from datetime import UTC, datetime
 from decimal import Decimal
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from itertools import islice
@@ -19,7 +21,7 @@ from pathlib import Path
 from unittest import mock
 
 import gossip_price
-from gossip_price import Client, GossipPriceError, Verifier
+from gossip_price import Client, GossipPriceError, StalePair, Verifier
 
 ROOT = Path(__file__).resolve().parents[3]
 VECTORS = json.loads((ROOT / "consensus/testdata/vectors.json").read_text())
@@ -57,6 +59,12 @@ class VerifierTest(OfflineTest):
         self.assertEqual([p.price for p in prices], [Decimal(row["price"]) for row in VECTORS["rows"]])
         self.assertEqual(prices[1].price_e18, 3280_000000000000000001)
         self.assertEqual(prices[1].round_time.timestamp(), VECTORS["round"])
+
+    def test_signatures_are_recovered_once_per_certificate(self):
+        gossip_price._recover.cache_clear()
+        for row in VECTORS["rows"]:
+            Verifier(NETWORK, ROSTER).verify(row, row["pair"], max_age=60)
+        self.assertEqual(gossip_price._recover.cache_info().misses, len(VECTORS["rows"][0]["sign_data"]))
 
     def test_relabeled_row(self):
         self.assertFails("malformed", Verifier("other", ROSTER).verify, {**ROUNDS[0], "network": "other"}, "ETH-USD", max_age=60)
@@ -111,16 +119,20 @@ def take(client, count, max_age=60, retry=0.01, **options):
         return [str(price.price) for price in islice(prices, count)]
 
 
-class ClientTest(OfflineTest):
-    def serve(self, latest=(reply('{"detail":"no price yet"}', 404),), stream=(), **options):
+class MockNodeTest(OfflineTest):
+    def serve(self, latest=(reply('{"detail":"no price yet"}', 404),), stream=(), others=None, **options):
         """Start a mock node under a path prefix. Each request takes its route's next reply, and the last one repeats."""
         routes = {"/api/v1/prices/latest?pair=ETH-USD": list(latest), "/api/v1/stream?pair=ETH-USD": list(stream)}
+        routes |= {f"/api/v1/{path}": list(replies) for path, replies in (others or {}).items()}
+        requests = self.requests = []
+        pushed = self.pushed = []  # rows for the open stream to send
         event_ids, done = [], threading.Event()
         user_agents = self.user_agents = []
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self):
                 user_agents.append(self.headers["User-Agent"])
+                requests.append((self.path.removeprefix("/api/v1/"), self.headers["Authorization"]))
                 if "stream" in self.path:
                     event_ids.append(self.headers["Last-Event-ID"])
                 replies = routes[self.path]
@@ -129,6 +141,8 @@ class ClientTest(OfflineTest):
                     self.wfile.write(text.encode())
                     while then is not None and not done.wait(0.02):
                         self.wfile.write(then.encode())
+                        while pushed and "stream" in self.path:
+                            self.wfile.write(event(1, "stored", pushed.pop(0)).encode())
 
         server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), Handler))
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
@@ -136,6 +150,8 @@ class ClientTest(OfflineTest):
         self.addCleanup(done.set)
         return Client(f"http://127.0.0.1:{server.server_port}/api/", Verifier(NETWORK, ROSTER), **options), event_ids
 
+
+class ClientTest(MockNodeTest):
     def test_latest_returns_the_signed_price(self):
         client, _ = self.serve([latest(ROUNDS[1])])
         self.assertEqual(client.latest("ETH-USD", max_age=60).price, Decimal("1.5"))
@@ -247,6 +263,157 @@ class ClientTest(OfflineTest):
                 self.assertFails(code, take, client, 1, max_age=0.5 if code == "stale" else 60)
 
 
+BTC = SHARED["btcRounds"]
+PAIRS, LIST = ["ETH-USD", "BTC-USD"], "stream?pairs=ETH-USD,BTC-USD"
+OPEN, HANG = reply("id: 0\n\n", then=""), ("", "")
+FIRST_EXPIRES = 50.001  # seconds until ROUNDS[0] is too old
+
+
+def describe(update):
+    if isinstance(update, StalePair):
+        return f"{update.pair} {'halted' if update.error.halted else update.error.code}"
+    return str(update.price)
+
+
+class FollowTest(MockNodeTest):
+    def follow(self, pairs, eth=(latest(ROUNDS[0]),), btc=(latest(BTC[0]),), listed=OPEN):
+        client, _ = self.serve(eth, [OPEN], {"prices/latest?pair=BTC-USD": btc, LIST: [listed], "stream": [OPEN]})
+        self.stream = self.enterContext(closing(client.stream(pairs, max_age=60, retry=0.01)))
+
+    def next(self, count=1):
+        return ",".join(map(describe, islice(self.stream, count)))
+
+    def test_a_list_uses_one_connection(self):
+        for listed, want in [(OPEN, [LIST]), (reply(status=400), [LIST, "stream"]), (reply(status=414), [LIST, "stream"])]:
+            self.follow([*PAIRS, "ETH-USD"], listed=listed)
+            self.assertEqual(self.next(2), "0.5,0.25")
+            self.pushed += [{"pair": "SOL-USD"}, ROUNDS[2], ROUNDS[2], BTC[1], {**BTC[2], "price": "9"}]
+            self.assertEqual(self.next(2), "2.5,1.25")
+            self.assertFails("malformed", self.next)
+            self.assertEqual([path for path, _ in self.requests if "stream" in path], want)
+
+    def test_a_halted_pair_is_reported_once_and_resumes(self):
+        self.follow(PAIRS, [halted(ROUNDS[0])], [latest(BTC[2])])
+        self.next(2)
+        time.time.return_value += FIRST_EXPIRES
+        self.assertEqual(self.next(), "ETH-USD halted")
+        threading.Timer(0.6, self.pushed.extend, [[BTC[3], ROUNDS[3]]]).start()
+        self.assertEqual(self.next(2), "3.25,3.5")
+        time.time.return_value += 3
+        self.assertEqual(self.next(2), "ETH-USD halted,BTC-USD stale")
+        self.assertFalse(self.assertFails("stale", self.next).halted)
+
+    def test_a_pair_without_a_price_is_reported_at_the_start(self):
+        self.follow(PAIRS, [reply('{"detail":"closed","halted":true}', 404)])
+        self.assertEqual(self.next(2), "ETH-USD halted,0.25")
+
+    def test_a_stream_fails_when_its_price_expires_and_ends_its_thread(self):
+        self.follow("ETH-USD")
+        time.time.return_value += FIRST_EXPIRES - 0.5  # the wall clock then stands still
+        self.next()
+        start = time.monotonic()
+        threads = [thread for thread in threading.enumerate() if thread.name == "gossip-price stream"]
+        self.assertFails("stale", self.next)
+        self.assertLess(time.monotonic() - start, 30)
+        for thread in threads:
+            thread.join(10)
+        self.assertEqual({thread.is_alive() for thread in threads}, {False})
+
+    def test_a_hung_node_delays_the_expiry_of_all_pairs_by_only_one_request(self):
+        self.follow(PAIRS, [latest(ROUNDS[0]), HANG], [latest(BTC[0]), HANG])
+        self.next(2)
+        self.requests.clear()
+        time.time.return_value += FIRST_EXPIRES
+        self.assertEqual((self.next(2), len(self.requests)), ("ETH-USD stale,BTC-USD stale", 1))
+
+    def test_a_slow_consumer_gets_a_fresh_price(self):
+        for name, responses, unread in [
+            ("silent connection", [latest(ROUNDS[4])], []),
+            ("silent connection and a failed request", [reply(status=503), latest(ROUNDS[4])], []),
+            ("requests fail", [reply(status=429)], ROUNDS),
+            ("requests hang", [HANG], ROUNDS),
+        ]:
+            with self.subTest(name):
+                time.time.return_value = SHARED["now"] / 1000
+                self.follow("ETH-USD", [latest(ROUNDS[0]), *responses])
+                self.next()
+                self.pushed += unread
+                time.sleep(0.5)
+                time.time.return_value += FIRST_EXPIRES + 3
+                self.assertEqual(self.next(), "4.5")
+
+
+def second(n):
+    """Return the start of ROUNDS[n]."""
+    return datetime.fromtimestamp(VECTORS["round"] + n, UTC)
+
+
+def page(rows, cursor=None, **fields):
+    return [reply(json.dumps({"prices": rows, "next": cursor, **fields}))]
+
+
+class RequestTest(MockNodeTest):
+    def read_range(self, pages):
+        path = "prices?pair=ETH-USD&since=2027-01-15T08:00:01Z&until=2027-01-15T08:00:04Z&limit=100"
+        client, _ = self.serve(others={path + cursor: replies for cursor, replies in pages.items()})
+        return [str(price.price) for price in client.range("ETH-USD", second(0.5), second(3.5))]
+
+    def test_at_checks_the_round_and_its_age_against_the_requested_time(self):
+        rows = [ROUNDS[2], ROUNDS[3], ROUNDS[1], MODIFIED]
+        client, _ = self.serve(others={"prices/latest?pair=ETH-USD&at=2027-01-15T08:00:02Z": map(latest, rows)})
+        time.time.return_value += 86_400
+        when = datetime.fromisoformat("2027-01-15T09:00:02.5+01:00")
+        self.assertEqual(client.at("ETH-USD", when, max_age=1).price, Decimal("2.5"))
+        for code in "mismatch", "stale", "malformed":
+            self.assertFails(code, client.at, "ETH-USD", when, max_age=1)
+
+    def test_range_follows_the_cursor_through_large_and_empty_pages(self):
+        pages = {"": page([ROUNDS[3]] * 100, "a&b"), "&cursor=a%26b": page([], "c"), "&cursor=c": page([ROUNDS[2], ROUNDS[1]])}
+        self.assertEqual(self.read_range(pages), ["3.5", "2.5", "1.5"])
+
+    def test_range_errors(self):
+        for name, code, replies in [
+            ("modified row", "malformed", page([MODIFIED])),
+            ("earlier round", "mismatch", page([ROUNDS[0]])),
+            ("later round", "mismatch", page([ROUNDS[4]])),
+            ("wrong order", "mismatch", page(ROUNDS[1:3])),
+            ("omitted rows", "malformed", page([], junk=1)),
+            ("endless pages", "malformed", page([ROUNDS[1]], "a")),
+        ]:
+            with self.subTest(name):
+                self.assertFails(code, self.read_range, {"": replies, "&cursor=a": replies})
+
+    def test_headers_reach_the_node_but_no_redirect_target_or_error(self):
+        failures = {
+            ("HTTP/1.0 307 Moved\r\nLocation: /elsewhere\r\n\r\n", None): "http",
+            ("HTTP/1.0 500 Bearer hunter2\r\n\r\n", None): "http",
+            ("Bearer hunter2\r\n", None): "connection",
+            reply(json.dumps({"detail": "x" * 193 + "hunter2"}), 400): "http",
+            reply('{"detail":"hunter"}', 401): "http",
+        }
+        client, _ = self.serve([*failures, latest(ROUNDS[0])], [OPEN], headers={"Authorization": "Bearer hunter2"})
+        for code in failures.values():
+            error = self.assertFails(code, client.latest, "ETH-USD", max_age=60)
+            self.assertNotIn("hunter", "".join(traceback.format_exception(error)))
+        take(client, 1)
+        self.assertEqual(set(self.requests), {(f"{path}?pair=ETH-USD", "Bearer hunter2") for path in ("prices/latest", "stream")})
+
+    def test_usage_errors_name_the_argument_but_no_header_value(self):
+        client, _ = self.serve()
+        for name, call in [
+            ("btc", lambda: next(client.stream(["ETH-USD", "btc"], max_age=60))),
+            ("empty", lambda: next(client.stream([], max_age=60))),
+            ("time zone", lambda: client.at("ETH-USD", datetime(2026, 1, 1), max_age=60)),
+            ("future", lambda: client.at("ETH-USD", second(60), max_age=60)),
+            ("invalid end", lambda: next(client.range("ETH-USD", second(0), "now"))),
+            ("08:00:01.*reversed", lambda: next(client.range("ETH-USD", second(1), second(0)))),
+            ("X-Key", lambda: self.serve(headers={"X-Key": "hunter2\n"})),
+            ("X-Key", lambda: self.serve(headers={"X-Key: hunter2": ""})),
+            ("Host", lambda: self.serve(headers={"Host": "hunter2"})),
+        ]:
+            self.assertRegex(str(self.assertFails("usage", call)), f"^(?!.*hunter).*{name}")
+
+
 @unittest.skipUnless("TEST_URL" in os.environ, "run scripts/clients.sh")
 class DevnetTest(unittest.TestCase):
     def test_latest_and_stream(self):
@@ -256,6 +423,17 @@ class DevnetTest(unittest.TestCase):
         with closing(client.stream("BTC-USD", max_age=60)) as prices:
             a, b, c = (price.round_time for price in islice(prices, 3))
         self.assertTrue(first.round_time <= a < b < c)
+
+    def test_lists_and_history(self):
+        for variable in "TEST_URL", "TEST_MIRROR_URL", "TEST_RELEASE_URL":
+            client = Client(os.environ[variable], Verifier("devnet", Path(os.environ["TEST_ROSTER"]).read_text()))
+            with self.subTest(variable), closing(client.stream([*PAIRS, "NONE-USD"], max_age=60)) as stream:
+                updates = list(islice(stream, 5))
+                self.assertEqual([describe(u) for u in updates if isinstance(u, StalePair)], ["NONE-USD stale"])
+                self.assertEqual({u.pair for u in updates}, {*PAIRS, "NONE-USD"})
+                newer, older = islice(client.range("ETH-USD", gossip_price.EPOCH, datetime.now(UTC)), 2)
+                self.assertEqual(client.at("ETH-USD", older.round_time, max_age=60), older)
+                self.assertEqual(list(client.range("ETH-USD", older.round_time, newer.round_time))[-1], older)
 
     def test_script(self):
         def run(network):

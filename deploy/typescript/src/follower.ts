@@ -1,0 +1,195 @@
+import { GossipPriceError, isOutage, malformed } from './errors.js'
+import { sleep } from './http.js'
+import { isObject, parseJSON, parseTime } from './parse.js'
+import { type Subscription, backoff } from './subscription.js'
+import { type VerifiedPrice, datedAt } from './verifier.js'
+
+/** Reports that a pair has no fresh price. Stop using its last one. */
+export interface StalePair {
+  readonly pair: string
+  readonly error: GossipPriceError
+}
+
+/** What a stream of several pairs yields. Check `error` to tell the two apart. */
+export type PairUpdate = (VerifiedPrice & { readonly error?: undefined }) | StalePair
+
+interface Options {
+  maxAgeMs: number
+  retryMs: number
+  verify(row: unknown, pair: string): VerifiedPrice
+  latest(pair: string, withinMs: number): Promise<VerifiedPrice>
+}
+
+const LISTEN_MS = 250
+const FETCH_MS = 2_000 // short, because the caller may be holding an expired price
+
+/** What a stream knows about one pair. */
+class Watch {
+  /** The round of the last price, or -1. */
+  round = -1
+  /** The node may have a price that the stream won't send. */
+  behind = false
+  /** Set once the price has expired and the node has failed to replace it. */
+  failure: GossipPriceError | undefined
+  /** The caller knows that there is no fresh price. */
+  reported = false
+  #expiry = Infinity // by the wall clock, which can be set back
+  #deadline: number // by the monotonic clock, which can stop while the machine sleeps
+
+  constructor(readonly pair: string, readonly maxAgeMs: number) {
+    this.#deadline = performance.now() + maxAgeMs
+  }
+
+  /** Returns the milliseconds until the price expires, or Infinity once its expiry has been handled. */
+  remaining(): number {
+    return this.failure ? Infinity : Math.min(this.#expiry - Date.now(), this.#deadline - performance.now())
+  }
+
+  accept(price: VerifiedPrice): VerifiedPrice {
+    this.round = price.roundTime.getTime()
+    this.failure = undefined
+    this.reported = false
+    this.#expiry = datedAt(price) + this.maxAgeMs + 1 // a price at exactly the maximum age is fresh
+    this.#deadline = performance.now() + this.#expiry - Date.now()
+    return price
+  }
+
+  *reportOnce(error: GossipPriceError): Generator<StalePair> {
+    if (this.reported) return
+    this.reported = true
+    yield { pair: this.pair, error }
+  }
+}
+
+/**
+ * Keeps each pair's price fresh, or reports that it can't. It takes turns at fetching prices and at listening to the
+ * stream, so that neither starves the other. An expired pair is reported only after both have had a turn, because a
+ * connection can die silently, and a slow caller leaves fresh prices unread.
+ */
+export class Follower {
+  readonly #watches: Map<string, Watch>
+  readonly #subscription: Subscription
+  readonly #options: Options
+  #outages = 0 // consecutive turns that ended in a failed request
+  #catchUpAt = 0
+
+  constructor(pairs: string[], subscription: Subscription, options: Options) {
+    this.#watches = new Map(pairs.map((pair) => [pair, new Watch(pair, options.maxAgeMs)]))
+    this.#subscription = subscription
+    this.#options = options
+  }
+
+  /** Verifies each price just before it is yielded, so that it can't expire in between. */
+  async *updates(): AsyncGenerator<PairUpdate, void> {
+    const watches = [...this.#watches.values()]
+    for (;;) {
+      yield* this.#fetchDue(watches)
+      const missed = yield* this.#listen()
+      for (const watch of watches) {
+        watch.behind ||= missed
+        if (watch.failure) yield* watch.reportOnce(watch.failure)
+      }
+      const failures = watches.flatMap(({ failure }) => failure ?? [])
+      const worst = failures.find(({ halted }) => !halted) ?? failures[0]
+      if (worst && failures.length === watches.length) throw worst
+    }
+  }
+
+  /** Yields the stream's new prices for one turn. It returns true as soon as events were missed. */
+  async *#listen(): AsyncGenerator<VerifiedPrice, boolean> {
+    const end = performance.now() + LISTEN_MS
+    while (performance.now() < end) {
+      const message = await this.#subscription.next(end - performance.now())
+      if (message === 'missed') return true
+      const price = message && this.#read(message.row)
+      if (price) yield price
+    }
+    return false
+  }
+
+  /** Returns a row's price if it is wanted, new and fresh. */
+  #read(text: string): VerifiedPrice | undefined {
+    const row = parseJSON(text)
+    if (!isObject(row) || typeof row.pair !== 'string') malformed('the data is not a row')
+    // Every node can filter by a single pair, so another pair's row must then fail verification.
+    const [first] = this.#watches.values()
+    const watch = this.#watches.size === 1 ? first : this.#watches.get(row.pair)
+    // Verifying the thousands of old rows that a node replays would stall the stream.
+    const round = parseTime(row.round_time)
+    if (!watch || round <= watch.round || Date.now() - round > watch.maxAgeMs) return undefined
+    try {
+      return watch.accept(this.#options.verify(row, watch.pair))
+    } catch (error) {
+      if (error instanceof GossipPriceError && error.code === 'stale') return undefined
+      throw error
+    }
+  }
+
+  /** Fetches the pairs that have expired or are behind for one turn, the most urgent first. */
+  async *#fetchDue(watches: Watch[]): AsyncGenerator<PairUpdate, void> {
+    const start = performance.now()
+    const expired = watches.filter((watch) => watch.remaining() <= 0).sort((a, b) => a.round - b.round)
+    const behind = start < this.#catchUpAt ? [] : watches.filter((watch) => watch.behind)
+    let yielded = false
+    for (const watch of new Set([...expired, ...behind])) {
+      if (performance.now() - start > FETCH_MS) break
+      const untilExpiry = Math.max(0, Math.min(...watches.map((other) => other.remaining())))
+      try {
+        for await (const update of this.#fetch(watch, untilExpiry + FETCH_MS)) {
+          yielded = true
+          yield update
+        }
+        this.#outages = 0
+      } catch (error) {
+        if (!(error instanceof GossipPriceError) || !isOutage(error)) throw error
+        this.#catchUpAt = performance.now() + backoff(this.#options.retryMs, this.#outages++)
+        return this.#giveUp(watches, error)
+      }
+    }
+    // If a whole turn found nothing, the remaining requests would only delay the bad news.
+    if (!yielded) this.#giveUp(expired)
+  }
+
+  async *#fetch(watch: Watch, withinMs: number): AsyncGenerator<PairUpdate, void> {
+    const expired = watch.remaining() <= 0
+    try {
+      const price = await this.#latestWithRetry(watch.pair, withinMs)
+      if (price.roundTime.getTime() > watch.round) yield watch.accept(price)
+      else if (expired) watch.failure = this.#staleError(watch)
+    } catch (error) {
+      if (!(error instanceof GossipPriceError) || isOutage(error)) throw error
+      if (expired) watch.failure = this.#staleError(watch, error)
+      else if (error.code !== 'stale' && error.status !== 404) throw error
+      else if (watch.round < 0) yield* watch.reportOnce(this.#staleError(watch, error))
+    }
+    watch.behind = false
+  }
+
+  /** Retries once if there is time, so that a single failed request doesn't end a stream. */
+  async #latestWithRetry(pair: string, withinMs: number): Promise<VerifiedPrice> {
+    const start = performance.now()
+    try {
+      return await this.#options.latest(pair, withinMs)
+    } catch (error) {
+      const failedQuickly = performance.now() - start < FETCH_MS / 2
+      if (!(error instanceof GossipPriceError) || !isOutage(error) || !failedQuickly) throw error
+    }
+    await sleep(Math.min(this.#options.retryMs, LISTEN_MS))
+    return this.#options.latest(pair, start + withinMs - performance.now())
+  }
+
+  /** Fails those of the pairs that have expired, and leaves their requests for later. */
+  #giveUp(watches: Watch[], cause?: GossipPriceError): void {
+    for (const watch of watches) {
+      if (watch.remaining() > 0) continue
+      watch.failure = this.#staleError(watch, cause)
+      watch.behind = true
+    }
+  }
+
+  #staleError({ pair, maxAgeMs }: Watch, cause?: GossipPriceError): GossipPriceError {
+    const reason = cause?.halted ? cause : (this.#subscription.problem ?? cause)
+    const fix = reason?.message ?? 'check the node or raise maxAgeMs'
+    return new GossipPriceError('stale', `no ${pair} price from the last ${maxAgeMs} ms: ${fix}`, 0, reason?.halted)
+  }
+}

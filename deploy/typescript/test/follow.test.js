@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { btcRounds, rounds, sign, vectors } from './cases.js'
+import { LATEST, json, limit, mockNode, options } from './mock.js'
+
+const PAIRS = ['ETH-USD', 'BTC-USD']
+const [ETH, BTC] = PAIRS.map((pair) => LATEST + pair)
+const LIST = '/v1/stream?pairs=ETH-USD,BTC-USD'
+const FIRST_EXPIRES = 50_001 // milliseconds until rounds[0] is too old
+const latest = (proof, halted) => [json({ proof, halted })]
+const hang = () => {}
+
+/** Streams from a node that has the first rounds. `node.next` describes the next updates. */
+async function follow(t, pairs, routes) {
+  const node = await mockNode(t, { [ETH]: latest(rounds[0]), [BTC]: latest(btcRounds[0]), ...routes })
+  const stream = node.client.stream(pairs, options)
+  t.after(() => stream.return())
+  node.next = async (count = 1) => {
+    const updates = []
+    while (updates.length < count) {
+      const { pair, price, error } = (await stream.next()).value
+      updates.push(price ?? `${pair} ${error.halted ? 'halted' : error.code}`)
+    }
+    return updates.join()
+  }
+  return node
+}
+
+for (const [name, routes, want] of [
+  ['one filtered connection', {}, [LIST]],
+  ["an older node's whole stream", { [LIST]: [json({}, 400)] }, [LIST, '/v1/stream']],
+  ['the whole stream if the URL is too long', { [LIST]: [json({}, 414)] }, [LIST, '/v1/stream']],
+]) {
+  test(`a list of pairs uses ${name}`, limit, async (t) => {
+    const node = await follow(t, [...PAIRS, 'ETH-USD'], routes)
+    assert.equal(await node.next(2), '0.5,0.25')
+    node.push(sign({ pair: 'SOL-USD' }), rounds[2], rounds[2], btcRounds[1], { ...btcRounds[2], price: '9' })
+    assert.equal(await node.next(2), '2.5,1.25')
+    await assert.rejects(node.next(), { code: 'malformed' })
+    assert.deepEqual(node.requests.map(({ url }) => url).filter((url) => url.includes('stream')), want)
+  })
+}
+
+test("a stream of one pair rejects another pair's row", limit, async (t) => {
+  const node = await follow(t, 'ETH-USD', {})
+  await node.next()
+  node.push(btcRounds[1])
+  await assert.rejects(node.next(), { code: 'mismatch' })
+})
+
+test('a halted pair is reported once and resumes, and the stream fails when all are stale', limit, async (t) => {
+  const node = await follow(t, PAIRS, { [ETH]: latest(rounds[0], true), [BTC]: latest(btcRounds[2]) })
+  await node.next(2)
+  node.now += FIRST_EXPIRES
+  assert.equal(await node.next(), 'ETH-USD halted')
+  setTimeout(() => node.push(btcRounds[3], rounds[3]), 600)
+  assert.equal(await node.next(2), '3.25,3.5')
+  node.now += 3000
+  assert.equal(await node.next(2), 'ETH-USD halted,BTC-USD stale')
+  await assert.rejects(node.next(), { code: 'stale', halted: false })
+})
+
+test('a pair without a price is reported at the start', limit, async (t) => {
+  const node = await follow(t, ['NONE-USD', ...PAIRS], { [ETH]: [json({ detail: 'closed', halted: true }, 404)] })
+  assert.equal(await node.next(3), 'NONE-USD stale,ETH-USD halted,0.25')
+})
+
+test('a stream fails when its price expires, however recently it arrived', limit, async (t) => {
+  const node = await follow(t, 'ETH-USD')
+  node.now += FIRST_EXPIRES - 500 // the wall clock then stands still
+  await node.next()
+  await assert.rejects(node.next(), { code: 'stale' })
+})
+
+test('a hung node delays the expiry of all pairs by only one request', limit, async (t) => {
+  const routes = Object.fromEntries(vectors.rows.map((row) => [LATEST + row.pair, [...latest(row), hang]]))
+  const node = await follow(t, vectors.rows.map(({ pair }) => pair), routes)
+  await node.next(vectors.rows.length)
+  node.requests.length = 0
+  node.now += FIRST_EXPIRES
+  await assert.rejects(node.next(Infinity), { code: 'stale', message: /timed out/ })
+  assert.equal(node.requests.length, 1)
+})
+
+for (const [name, responses, unread] of [
+  ['the connection is silent', latest(rounds[4]), []],
+  ['the connection is silent and a request fails', [json({}, 503), ...latest(rounds[4])], []],
+  ['requests fail', [json({}, 429)], rounds],
+  ['requests hang', [hang], rounds],
+]) {
+  test(`a slow consumer gets a fresh price although ${name}`, limit, async (t) => {
+    const node = await follow(t, 'ETH-USD', { [ETH]: [...latest(rounds[0]), ...responses] })
+    await node.next()
+    node.push(...unread)
+    node.now += FIRST_EXPIRES + 3000
+    assert.equal(await node.next(), '4.5')
+  })
+}

@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { inspect } from 'node:util'
+import { Client } from '../dist/index.js'
+import { btcRounds, network, now, roster, rounds, sign, vectors } from './cases.js'
+import { LATEST, collect, json, limit, mockNode, options } from './mock.js'
+
+const ETH = `${LATEST}ETH-USD`
+const second = (n) => new Date((vectors.round + n) * 1000) // rounds[n] starts then
+const RANGE = '/v1/prices?pair=ETH-USD&since=2027-01-15T08:00:01Z&until=2027-01-15T08:00:04Z&limit=100'
+const range = (client) => collect(client.range('ETH-USD', { from: second(0.5), to: second(3.5) }))
+
+test('at checks the round and its age against the requested time', limit, async (t) => {
+  const rows = [rounds[2], rounds[3], rounds[1], { ...rounds[2], price: '9' }]
+  const node = await mockNode(t, { [`${ETH}&at=2027-01-15T08:00:02Z`]: rows.map((proof) => json({ proof })) })
+  node.now += 86_400_000
+  const at = () => node.client.at('ETH-USD', second(2.5), { maxAgeMs: 1000 })
+  assert.equal((await at()).price, '2.5')
+  for (const code of ['mismatch', 'stale', 'malformed']) await assert.rejects(at(), { code })
+})
+
+test('range follows the cursor through large and empty pages', limit, async (t) => {
+  const { client } = await mockNode(t, {
+    [RANGE]: [json({ prices: Array(100).fill(rounds[3]), next: 'a&b' })],
+    [`${RANGE}&cursor=a%26b`]: [json({ prices: [], next: 'c' })],
+    [`${RANGE}&cursor=c`]: [json({ prices: [rounds[2], rounds[1]], next: null })],
+  })
+  assert.deepEqual((await range(client)).map(({ price }) => price), ['3.5', '2.5', '1.5'])
+})
+
+for (const [name, page, code] of [
+  ['a modified row', { prices: [{ ...rounds[2], price: '9' }] }, 'malformed'],
+  ['an earlier round', { prices: [rounds[0]] }, 'mismatch'],
+  ['a later round', { prices: [rounds[4]] }, 'mismatch'],
+  ['the wrong order', { prices: [rounds[1], rounds[2]] }, 'mismatch'],
+  ['omitted rows', { prices: [], junk: 1 }, 'malformed'],
+  ['endless pages', { prices: [rounds[1]], next: 'a' }, 'malformed'],
+]) {
+  test(`range rejects ${name}`, limit, async (t) => {
+    const handlers = [json({ next: null, ...page })]
+    const { client } = await mockNode(t, { [RANGE]: handlers, [`${RANGE}&cursor=a`]: handlers })
+    await assert.rejects(range(client), { code })
+  })
+}
+
+test('report refetches a pair if a round completes between its requests', limit, async (t) => {
+  const routes = Object.fromEntries(vectors.rows.map((proof) => [LATEST + proof.pair, [json({ proof })]]))
+  const pairs = vectors.rows.map(({ pair }) => pair)
+  routes[LATEST + pairs[0]].unshift(json({ proof: sign({ pair: pairs[0], round: 20 }) }))
+  const { client, requests } = await mockNode(t, routes)
+  const { prices, round } = await client.report([...pairs].reverse(), options)
+  assert.deepEqual([prices.map(({ pair }) => pair), round], [pairs, BigInt(vectors.round)])
+  assert.equal(requests.length, pairs.length + 1)
+})
+
+test('separately signed prices need separate reports, which omit signatures of non-members', limit, async (t) => {
+  const { client } = await mockNode(t, {
+    [ETH]: [json({ proof: sign({ keys: [0, 1, 2, 9] }) })], [`${LATEST}BTC-USD`]: [json({ proof: btcRounds[1] })],
+  })
+  await assert.rejects(client.report(['ETH-USD', 'BTC-USD'], options), { code: 'mismatch', message: /reports\(\)/ })
+  const reports = await client.reports(['ETH-USD', 'BTC-USD'], options)
+  assert.deepEqual(reports.map(({ prices, signatures }) => [prices[0].pair, signatures.length]), [['BTC-USD', 3], ['ETH-USD', 3]])
+  await assert.rejects(client.report('ETH-USD', { maxAgeMs: 1000 }), { code: 'stale' })
+})
+
+test('headers reach the node, but no redirect target or error', limit, async (t) => {
+  const failures = [
+    (response) => response.writeHead(307, { location: '/elsewhere' }).end(),
+    (response) => response.writeHead(500, 'Bearer hunter2').end(),
+    (response) => response.socket.end('Bearer hunter2\r\n'),
+    json({ detail: `${'x'.repeat(194)}hunter2` }, 400),
+    json({ detail: 'hunter' }, 401),
+  ]
+  const routes = { [ETH]: [...failures, json({ proof: rounds[0] })] }
+  const { client, requests } = await mockNode(t, routes, { headers: { Authorization: 'Bearer hunter2' } })
+  while (failures.pop()) await assert.rejects(client.latest('ETH-USD', options), (error) => !inspect(error).includes('hunter'))
+  const stream = client.stream('ETH-USD', options)
+  await stream.next()
+  await stream.return()
+  assert.deepEqual([...new Set(requests.map(({ url, headers }) => `${url} ${headers.authorization}`))],
+    [`${ETH} Bearer hunter2`, '/v1/stream?pair=ETH-USD Bearer hunter2'])
+})
+
+test('a usage error names the bad argument, but never a header value', limit, async (t) => {
+  const { client, requests } = await mockNode(t)
+  const withHeaders = (headers) => async () => new Client({ url: 'http://127.0.0.1', network, roster, headers })
+  for (const [call, name] of [
+    [() => client.stream(['ETH-USD', 'btc'], options).next(), 'btc'],
+    [() => client.report([], options), 'empty'],
+    [() => client.at('ETH-USD', 1_800_000_000, options), 'time "1800000000"'],
+    [() => client.at('ETH-USD', new Date(now + 60_000), options), 'future'],
+    [() => client.range('ETH-USD').next(), 'invalid from'],
+    [() => client.range('ETH-USD', { from: second(0), to: new Date(NaN) }).next(), 'invalid to'],
+    [() => client.range('ETH-USD', { from: second(1), to: second(0) }).next(), '08:00:01.*reversed'],
+    [withHeaders({ 'X-Key': 'hunter2\n' }), 'X-Key'],
+    [withHeaders({ 'X-Key': undefined }), 'X-Key'],
+    [withHeaders({ 'X-Key: hunter2': '' }), 'X-Key'],
+    [withHeaders({ Host: 'hunter2' }), 'Host'],
+    [withHeaders(new Headers({ 'X-Key': 'hunter2' })), 'plain object'],
+  ]) {
+    await assert.rejects(call, { code: 'usage', message: new RegExp(`^(?!.*hunter).*${name}`) })
+  }
+  assert.equal(requests.length, 0)
+})
