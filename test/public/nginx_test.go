@@ -225,8 +225,8 @@ func testCommands(t *testing.T, s *site) {
 	}
 }
 
-// testPage loads the status page in Chromium and waits for two live updates.
-func testPage(t *testing.T, s *site) {
+// newBrowser returns the context of a Chromium that runs until the test ends.
+func newBrowser(t *testing.T) context.Context {
 	options := []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath("chromium"), chromedp.UserDataDir(t.TempDir()), chromedp.NoFirstRun, chromedp.Headless,
 		chromedp.DisableGPU, chromedp.IgnoreCertErrors, chromedp.WSURLReadTimeout(timeout),
@@ -234,13 +234,18 @@ func testPage(t *testing.T, s *site) {
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0), // the sandbox doesn't run as root
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*timeout)
-	defer cancel()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), 3*timeout)
+	t.Cleanup(cancel)
 	ctx, stop := chromedp.NewExecAllocator(ctx, options...)
-	defer stop()
+	t.Cleanup(stop)
 	ctx, _ = chromedp.NewContext(ctx)
-	defer func() { _ = chromedp.Cancel(ctx) }() // waits for the browser to exit
+	t.Cleanup(func() { _ = chromedp.Cancel(ctx) }) // waits for the browser to exit
+	return ctx
+}
 
+// testPage loads the status page in Chromium and waits for two live updates.
+func testPage(t *testing.T, s *site) {
+	ctx := newBrowser(t)
 	var mu sync.Mutex
 	var problems []string
 	loaded := map[network.ResourceType]int{}

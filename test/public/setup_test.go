@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -70,7 +71,8 @@ func newDevnetSite(t *testing.T) *site {
 }
 
 // newSite starts nginx with the shipped file, changing only addresses, certificate paths and the host name.
-func newSite(t *testing.T, node string) *site {
+// Each of edits is a further text and its replacement.
+func newSite(t *testing.T, node string, edits ...[2]string) *site {
 	if runtime.GOOS != "linux" {
 		t.Skip("each client needs its own loopback address")
 	}
@@ -79,22 +81,19 @@ func newSite(t *testing.T, node string) *site {
 		"-addext", "subjectAltName=IP:127.0.0.1", "-keyout", s.dir+"/privkey.pem", "-out", s.dir+"/fullchain.pem")
 	s.roots.AppendCertsFromPEM(must(os.ReadFile(s.dir + "/fullchain.pem")))
 	config := string(must(os.ReadFile("../../deploy/nginx/gossip-price.conf")))
-	for _, edit := range [][2]string{
+	for _, edit := range append([][2]string{
 		{"listen 443", "listen " + s.proxy},
 		{"127.0.0.1:9000", s.node},
 		{"/etc/letsencrypt/live/prices.example.com", s.dir},
 		{"prices.example.com", "localhost"},
-	} {
+	}, edits...) {
 		if !strings.Contains(config, edit[0]) {
 			t.Fatalf("the nginx configuration doesn't contain %q", edit[0])
 		}
 		config = strings.ReplaceAll(config, edit[0], edit[1])
 	}
-	for name, text := range map[string]string{"nginx.conf": mainConfig, "gossip-price.conf": config} {
-		if err := os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	writeFile(t, filepath.Join(s.dir, "nginx.conf"), mainConfig)
+	writeFile(t, filepath.Join(s.dir, "gossip-price.conf"), config)
 	s.start(t, "nginx", "-p", s.dir, "-c", s.dir+"/nginx.conf", "-e", "stderr")
 
 	c := s.newClient(t)
@@ -129,8 +128,8 @@ func (s *site) run(t *testing.T, name string, args ...string) string {
 	return string(out)
 }
 
-// start runs a command until the test ends, and logs its output if the test fails.
-func (s *site) start(t *testing.T, name string, args ...string) {
+// start runs a command until stop is called or the test ends, and logs its output if the test fails.
+func (s *site) start(t *testing.T, name string, args ...string) (stop func()) {
 	t.Helper()
 	var output strings.Builder
 	cmd := s.command(t.Context(), name, args...)
@@ -138,12 +137,17 @@ func (s *site) start(t *testing.T, name string, args ...string) {
 	if err := cmd.Start(); err != nil {
 		t.Fatalf("%v; scripts/slow.sh installs the dependencies", err)
 	}
+	stop = sync.OnceFunc(func() {
+		_ = cmd.Process.Kill() // it may have exited already
+		_ = cmd.Wait()
+	})
 	t.Cleanup(func() {
-		_ = cmd.Wait() // killed through the context
+		stop()
 		if t.Failed() {
 			t.Logf("output of %s:\n%.1000s", name, &output)
 		}
 	})
+	return stop
 }
 
 // client is an HTTPS client with its own IP address, and therefore its own limits.
