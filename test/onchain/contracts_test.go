@@ -48,10 +48,13 @@ func TestContractGuidesWorkEndToEnd(t *testing.T) {
 func (o *operator) freeAddress() string { return fmt.Sprint("127.0.0.1:", cluster.FreePort(o.t)) }
 
 // startNetwork starts a network with short rounds and recorded prices. node4 is the operator's own node.
-func (o *operator) startNetwork() {
+// It signs ETH-USD and any other pairs that are given.
+func (o *operator) startNetwork(others ...string) {
+	pairs := strings.Join(append([]string{"ETH-USD"}, others...), ",")
 	source := o.freeAddress()
-	o.start("gossip-price replay-prices --step 1s --addr " + source)
+	o.start("gossip-price replay-prices --step 1s --addr " + source + " --also=" + strings.Join(others, ","))
 	o.createNetwork(source)
+	o.run("echo GP_PAIRS=" + pairs + " >>acme/network.env")
 	for _, name := range []string{"bootstrap", "node1", "node2", "node3", "node4"} {
 		o.nodes[name] = o.start("sh acme/local.sh " + name)
 	}
@@ -105,7 +108,8 @@ func (o *operator) readFromSolidity() {
 	if usd := o.run(guide.next("solcjs")); !regexp.MustCompile(`(?m)^3\d{21} `).MatchString(usd) {
 		o.t.Errorf("toUsd(1 ether) printed %s, want $3,000 to $3,999 with 18 decimals", usd)
 	}
-	guide.next("oracle.read(") // deploy/contracts compiles it
+	guide.next("oracle.read(") // TestConsumerAcceptsTypeScriptReports runs these two
+	guide.next("client.report(")
 	// scripts/foundry.sh runs the remaining blocks: an excerpt from the example's tests, and the commands.
 	example := o.read("../../docs/examples/foundry/test/Shop.t.sol")
 	o.expect(regexp.MustCompile(`(?m)^ +`).ReplaceAllString(example, ""), guide.next("new MockGossipPrice"))
