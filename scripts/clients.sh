@@ -80,7 +80,8 @@ build_release() {
 # start_servers starts a devnet, its mirror and a release's devnet, and exports the TEST_ variables for the tests.
 start_servers() {
   local data=$tmp/.gossip-price/devnet
-  local devnet=(devnet --api 127.0.0.1:0 --interval 2s --pairs 'ETH-USD,BTC-USD,SOL-USD' --prices global/source/eth-usd-coinbase-1m.csv)
+  local devnet=(devnet --api 127.0.0.1:0 --interval 2s --pairs 'ETH-USD,BTC-USD,SOL-USD'
+    --prices global/source/eth-usd-coinbase-1m.csv)
   export TEST_BINARY=$tmp/gossip-price TEST_ROSTER=$data/roster.txt TEST_URL TEST_MIRROR_URL TEST_RELEASE_URL
   export GP_APIORIGINS='*' GP_DATABASEURL='' GP_FEEDS='' # the browser test serves its page from a random port
   go build -o "$TEST_BINARY" ./cmd/gossip-price
@@ -183,7 +184,8 @@ install_python_package() (
   # The environment borrows pip and the dependencies from $PYTHON, so nothing is downloaded.
   "$PYTHON" -c 'import sys; print(*sys.path, sep="\n")' >"$(echo "$tmp"/venv/lib/*/site-packages)/borrowed.pth"
   local_block docs/guides/clients.md 'pip install' |
-    sed "s|https://HOST/REPOSITORY|file://$PWD|; s|^pip install|$tmp/venv/bin/python -m & -q --no-index --no-build-isolation|" | bash -e
+    sed "s|https://HOST/REPOSITORY|file://$PWD|" |
+    sed "s|^pip install|$tmp/venv/bin/python -m & -q --no-index --no-build-isolation|" | bash -e
 )
 
 check_python() {

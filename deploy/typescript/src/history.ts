@@ -1,10 +1,11 @@
 import { fail, malformed } from './errors.js'
-import { type Endpoint, getJSON } from './http.js'
+import { type Endpoint, getJSON, sleep } from './http.js'
 import { matches } from './parse.js'
 import type { RowChecker, VerifiedPrice } from './verifier.js'
 
 const PAGE_ROWS = 100
 const MAX_PAGE_LENGTH = 1024 * 1024
+const MAX_BUSY_MS = 50
 const MAX_EMPTY_PAGES = 100 // consecutive ones; otherwise a faulty node could page forever
 
 /** Formats Unix milliseconds for a query. Rounds start on whole seconds, so rounding loses nothing. */
@@ -34,7 +35,13 @@ export async function* pricesBetween(
     const { prices, next, junk } = await getJSON(node, path + cursor, signal, MAX_PAGE_LENGTH)
     if (!Array.isArray(prices)) malformed('the response has no list of prices')
     if (junk) fail('malformed', "the node can't read some rows in this range: try another node")
+    let busySince = performance.now()
     for (const row of prices) {
+      // A page can take seconds to verify. Let the event loop run, or fetch may reuse a connection that has closed.
+      if (performance.now() - busySince > MAX_BUSY_MS) {
+        await sleep(0)
+        busySince = performance.now()
+      }
       signal?.throwIfAborted()
       const { price } = checker.check(row, pair, Infinity)
       const round = price.roundTime.getTime()

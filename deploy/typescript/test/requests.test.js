@@ -28,6 +28,17 @@ test('range follows the cursor through large and empty pages', limit, async (t) 
   assert.deepEqual((await range(client)).map(({ price }) => price), ['3.5', '2.5', '1.5'])
 })
 
+test('range lets the event loop run during a slow page', limit, async (t) => {
+  const { client } = await mockNode(t, { [RANGE]: [json({ prices: [rounds[3], rounds[2]], next: null })] })
+  const prices = client.range('ETH-USD', { from: second(1), to: second(4) })
+  await prices.next()
+  const timer = t.mock.fn()
+  setTimeout(timer)
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100) // blocks for 100 ms
+  await prices.next()
+  assert.equal(timer.mock.callCount(), 1)
+})
+
 for (const [name, page, code] of [
   ['a modified row', { prices: [{ ...rounds[2], price: '9' }] }, 'malformed'],
   ['an earlier round', { prices: [rounds[0]] }, 'mismatch'],
