@@ -77,7 +77,7 @@ func (n *Node) Latest(pair price.Pair) (history.Latest, error) {
 	switch {
 	case ok:
 		return latest, nil
-	case latest.Halted: // a 404 has no halted field, so the TypeScript and Python clients look for " is halted"
+	case latest.Halted: // released TypeScript and Python clients look for " is halted"
 		return latest, fmt.Errorf("%w: %s is halted, and this node has no recent price for it", api.ErrNotFound, pair)
 	}
 	return latest, fmt.Errorf("%w: this node has no price for %s yet", api.ErrNotFound, pair)

@@ -34,7 +34,7 @@ jobs:
       GOLANGCI_LINT_CACHE: /cache/lint
     steps:
       - uses: actions/checkout@v4
-        with: {fetch-depth: 0} # lint and upgrade build the released commits
+        with: {fetch-depth: 0} # lint, clients and upgrade build the released commits
       - uses: actions/cache@v4
         with: # one cache per step, because the steps compile with different flags
           path: /cache

@@ -146,7 +146,7 @@ func (s *service) Latest(pair price.Pair) (history.Latest, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	row, found := s.latest[pair]
-	if !found && s.halted[pair] { // the clients look for " is halted", as in a node's response
+	if !found && s.halted[pair] { // released clients look for " is halted", as in a node's response
 		err := fmt.Errorf("%w: %s is halted, and this mirror has no price for it", api.ErrNotFound, pair)
 		return history.Latest{Halted: true}, err
 	}
