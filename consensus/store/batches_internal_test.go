@@ -79,17 +79,17 @@ func readAndInsert(ctx context.Context, p Prices) error {
 func TestBatchSizeAdaptsToDatabaseSpeed(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		server    slowServer
+		server    *slowServer
 		lostTurns int // how many of the first seven turns may fail
 	}{
-		"25 ms a row":       {slowServer{perRow: 25 * time.Millisecond}, 2},
-		"100 ms a row":      {slowServer{perRow: 100 * time.Millisecond}, 4},
-		"statement_timeout": {slowServer{perRow: 25 * time.Millisecond, limit: time.Second}, 0},
+		"25 ms a row":       {&slowServer{perRow: 25 * time.Millisecond}, 2},
+		"100 ms a row":      {&slowServer{perRow: 100 * time.Millisecond}, 4},
+		"statement_timeout": {&slowServer{perRow: 25 * time.Millisecond, limit: time.Second}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				server := &test.server
+				server := test.server
 				p := newPrices(server, callTimeout)
 				for turn := range 7 {
 					err := readAndInsert(t.Context(), p)
