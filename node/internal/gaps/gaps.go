@@ -125,10 +125,23 @@ func (f *Finder) dropClosed(ctx context.Context) {
 			open = append(open, gap)
 			continue
 		}
-		f.Log.Info("gap in the history closed", "after", gap.After.Start())
+		f.logClosed(ctx, gap)
 		f.searched, f.certified = 0, 0 // the copy's source may have had only a part
 	}
 	f.setGaps(open)
+}
+
+// logClosed warns if the start of a closed gap is still empty. No peer can tell any longer whether prices were signed
+// then, so a check that waited for them might never clear.
+func (f *Finder) logClosed(ctx context.Context, gap Gap) {
+	log := f.Log.With("after", gap.After.Start())
+	due := f.Policy.RoundAt(gap.After.Start().Add(f.Policy.LongestPause() + quietPause))
+	if last, _ := f.lastStoredBefore(ctx, due+1); last == gap.After {
+		log.Warn("the start of the gap in the history is still empty; copy it from another source, "+
+			"unless the network was halted or down", "command", f.Command(gap.After))
+		return
+	}
+	log.Info("gap in the history closed")
 }
 
 // search examines the journal's pauses among the rounds that catch-up no longer covers. If the node has missed

@@ -53,6 +53,11 @@ func (f *nodeFollower) backfill(ctx context.Context, gaps []period) {
 		default:
 			queue[0] = rest
 		}
+		select {
+		case <-f.rosterChanged: // a broken page can keep this backfill from ever ending
+			queue = f.plan(nil)
+		default:
+		}
 	}
 	f.reportHistory(ctx, nil)
 	f.saveBookmark()

@@ -124,6 +124,24 @@ func TestBookmarkDoesNotHideUnreadRows(t *testing.T) {
 	}
 }
 
+func TestRestartRereadsOnlyTheRoundOfAnInvalidRow(t *testing.T) {
+	t.Parallel()
+	network, rows := historyUntil(t, bubbleStart.AddDate(0, -2, 0), time.Minute, 50, 1)
+	rows[20].SignData = rows[21].SignData
+	a := newArchive(t, rows, 5, -1)
+	synctest.Test(t, func(t *testing.T) {
+		s := follower(t, network, nil)
+		addSource(s, a)
+		runFor(t, s, time.Second)
+		expectStored(t, s, len(rows)-1)
+		before := a.rowsSent()
+		runFor(t, s, time.Second)
+		if got := a.rowsSent() - before; got > 3 {
+			t.Errorf("a restart read %d rows, want at most the first, the last and the invalid one", got)
+		}
+	})
+}
+
 func TestRosterChangeRereadsSkippedRows(t *testing.T) {
 	t.Parallel()
 	network, rows := historyUntil(t, bubbleStart.AddDate(0, -2, 0), time.Minute, 20, 1)

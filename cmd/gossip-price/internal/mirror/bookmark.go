@@ -13,8 +13,9 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
-// bookmark records how far a following mirror has read one source into one database. It only saves work: if its file
-// is lost, damaged or out of date, the mirror reads rows again. It is safe for concurrent use.
+// bookmark records how far a following mirror has read one source into one database. If its file is lost or
+// damaged, the mirror reads rows again. If the database loses rows, only long gaps overrule the bookmark, and the rest
+// is left to the rescans. It is safe for concurrent use.
 type bookmark struct {
 	path string // empty if the bookmark isn't saved
 
@@ -27,7 +28,7 @@ type bookmark struct {
 
 // bookmarkState is the content of a bookmark's file.
 type bookmarkState struct {
-	// Unread holds the rounds that haven't been read from the source, or were read along with a skipped row.
+	// Unread holds the rounds that haven't been read from the source, or had a skipped row.
 	Unread periods
 	// Rescan is where the rescan of the whole history continues. It is zero before the first page.
 	Rescan time.Time
@@ -68,15 +69,17 @@ func (b *bookmark) markUnread(p period) {
 	b.state.Unread = b.state.Unread.with(p).bounded()
 }
 
-// markRead records that a scan has covered a period. If the scan skipped a row, the period stays unread, so that it
-// is read again once the operator has corrected the roster or the database.
+// markRead records that a scan has covered a period. The rounds in which it skipped a row stay unread, so that they
+// are read again once the operator has corrected the roster or the database.
 func (b *bookmark) markRead(p period, t tally) {
-	if t.skipped() > 0 {
-		return
-	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.state.Unread = b.state.Unread.without(p).bounded()
+	unread := b.state.Unread.without(p)
+	for _, skipped := range t.unsettled {
+		// A source chooses an invalid row's round, and must not be able to mark other periods as unread.
+		unread = unread.with(period{max(skipped.From, p.From), min(skipped.To, p.To)})
+	}
+	b.state.Unread = unread.bounded()
 }
 
 func (b *bookmark) setRescan(until time.Time) {

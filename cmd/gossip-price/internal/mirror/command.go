@@ -127,6 +127,9 @@ func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err e
 	if f.follow {
 		cfg.APIAddr = cmp.Or(f.addr, cfg.APIAddr)
 		m.bookmarkDir = bookmarkDir(url, cfg.DataDir)
+		if _, isFile := config.EmbeddedStore(url); !isFile { // a copy has the same ID, and may share the directory
+			m.databaseID += " " + config.RedactURL(url)
+		}
 		return m.follow(ctx, env, &cfg, timing)
 	}
 	m.observer = &printer{out: env.Stderr}

@@ -69,6 +69,8 @@ type tally struct {
 	last   time.Time // the oldest round of the batch that was stored last
 	newest time.Time // the newest valid round
 	next   string    // the cursor of the next page, if the scan stopped at its page limit
+	// unsettled holds the rounds of the skipped rows, which another roster or a repaired database may accept.
+	unsettled periods
 }
 
 func (t *tally) total() int {
@@ -189,6 +191,7 @@ func (s *scan) offer(ctx context.Context, row *consensus.Row, verdict error) err
 	if errors.Is(verdict, errTooOld) {
 		return nil
 	} else if verdict != nil {
+		s.noteUnsettled(row)
 		return verdict
 	}
 	round := row.RoundTime.Time
@@ -251,6 +254,17 @@ func (s *scan) count(r result, row *consensus.Row) {
 	if row != nil && row.RoundTime.After(s.tally.newest) {
 		s.tally.newest = row.RoundTime.Time
 	}
+}
+
+// noteUnsettled records the round of a row that is skipped. A row that couldn't be decoded is left to the rescans.
+func (s *scan) noteUnsettled(row *consensus.Row) {
+	if row.RoundTime.Unix() <= 0 {
+		return
+	}
+	round := row.RoundTime.Unix()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.tally.unsettled = s.tally.unsettled.with(period{round, round + 1}).bounded()
 }
 
 // skip counts and reports a row that wasn't stored.

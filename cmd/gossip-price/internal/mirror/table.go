@@ -57,6 +57,7 @@ func (s *scan) store(ctx context.Context, batch []consensus.Row) error {
 		case filled[slotOf(&row)] != nil:
 			s.count(duplicate, filled[slotOf(&row)])
 		default:
+			s.noteUnsettled(&row)
 			s.skip(rejected, row.ID.String(), errors.New(cmp.Or(done.Refused[row.ID], blockedReason)))
 		}
 	}
