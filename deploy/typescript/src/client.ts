@@ -107,15 +107,18 @@ export class Client {
   }
 
   /**
-   * Follows several pairs over one connection. A pair without a fresh price yields one `StalePair`, and resumes with
-   * its next price. It throws if a row is invalid, or once every pair is stale.
-   */
-  stream(pairs: readonly string[], options: StreamOptions): AsyncGenerator<PairUpdate, void>
-  /**
    * Yields a pair's latest price and then each new one, in ascending order of round and at most once per round.
    * It reconnects as needed, and can skip rounds. It throws if a row is invalid, or if the last price is older than
    * `maxAgeMs` and the node has no fresh one. It waits up to `maxAgeMs` for the first price.
    */
+  stream<Pair extends string>(pair: Pair, options: StreamOptions): AsyncGenerator<VerifiedPrice, void>
+  /**
+   * Follows several pairs over one connection. A pair without a fresh price yields one `StalePair`, and resumes with
+   * its next price. It throws if a row is invalid, or once every pair is stale.
+   */
+  stream<List extends readonly string[]>(pairs: List, options: StreamOptions): AsyncGenerator<PairUpdate, void>
+  // One pair comes first for arguments of type any, and last for Parameters and ReturnType.
+  // The type parameters let a subclass or a fake accept only one pair.
   stream(pair: string, options: StreamOptions): AsyncGenerator<VerifiedPrice, void>
   async *stream(pairs: string | readonly string[], options: StreamOptions): AsyncGenerator<PairUpdate, void> {
     const list = parsePairs(pairs)
