@@ -38,7 +38,7 @@ export class Subscription {
     options.signal?.addEventListener('abort', this.#abort)
   }
 
-  /** Waits up to `ms` for a message. A timeout leaves the connection open. */
+  /** Waits up to `ms` for a message or a keepalive. A timeout leaves the connection open. */
   async next(ms: number): Promise<Message | undefined> {
     this.#pending ??= this.#messages.next()
     let timer: ReturnType<typeof setTimeout> | undefined
@@ -69,6 +69,8 @@ export class Subscription {
           if (kind === 'certificate' || kind === 'stored') {
             failures = 0
             yield { row: event.get('data') ?? '' }
+          } else {
+            yield undefined // every wait that timed out stays in memory until #pending settles
           }
           if (matches(id, /^[!-~]{1,128}$/)) this.#lastID = id
         }

@@ -26,7 +26,8 @@ export async function mockNode(t, routes = {}, clientOptions = {}) {
     server.close()
     server.closeAllConnections()
   })
-  node.client = new Client({ url: `http://127.0.0.1:${server.address().port}`, network, roster, ...clientOptions })
+  node.url = `http://127.0.0.1:${server.address().port}`
+  node.client = new Client({ url: node.url, network, roster, ...clientOptions })
   return node
 }
 
