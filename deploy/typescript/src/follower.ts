@@ -84,27 +84,35 @@ export class Follower {
     const watches = [...this.#watches.values()]
     for (;;) {
       yield* this.#fetchDue(watches)
-      const missed = yield* this.#listen()
+      yield* this.#listen(watches)
       for (const watch of watches) {
-        watch.behind ||= missed
         if (watch.failure) yield* watch.reportOnce(watch.failure)
       }
       const failures = watches.flatMap(({ failure }) => failure ?? [])
       const worst = failures.find(({ halted }) => !halted) ?? failures[0]
-      if (worst && failures.length === watches.length) throw worst
+      const stillAsking = this.#isPolling() && watches.some(({ behind }) => behind)
+      if (worst && failures.length === watches.length && !stillAsking) throw worst
     }
   }
 
-  /** Yields the stream's new prices for one turn. It returns true as soon as events were missed. */
-  async *#listen(): AsyncGenerator<VerifiedPrice, boolean> {
+  /** Reports whether requests work while the stream doesn't, such as at a proxy's limit on streams. */
+  #isPolling(): boolean {
+    return this.#subscription.problem !== undefined && this.#outages === 0
+  }
+
+  /** Yields the stream's new prices for one turn. Missed events end it early, unless a pair has failed. */
+  async *#listen(watches: Watch[]): AsyncGenerator<VerifiedPrice, void> {
     const end = performance.now() + LISTEN_MS
     while (performance.now() < end) {
       const message = await this.#subscription.next(end - performance.now())
-      if (message === 'missed') return true
+      if (message === 'missed') {
+        for (const watch of watches) watch.behind = true
+        if (watches.some(({ failure }) => failure)) continue
+        return
+      }
       const price = message && this.#read(message.row)
       if (price) yield price
     }
-    return false
   }
 
   /** Returns a row's price if it is wanted, new and fresh. */
@@ -147,7 +155,11 @@ export class Follower {
       }
     }
     // If a whole turn found nothing, the remaining requests would only delay the bad news.
-    if (!yielded) this.#giveUp(expired)
+    if (!yielded) return this.#giveUp(expired)
+    // Without a stream, only a request can show that a stale pair has resumed.
+    if (expired.length > 0 && this.#isPolling()) {
+      for (const watch of watches) watch.behind ||= watch.reported
+    }
   }
 
   async *#fetch(watch: Watch, withinMs: number): AsyncGenerator<PairUpdate, void> {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { btcRounds, rounds, sign, vectors } from './cases.js'
 import { LATEST, json, limit, mockNode, options } from './mock.js'
 
@@ -96,3 +97,43 @@ for (const [name, responses, unread] of [
     assert.equal(await node.next(), '4.5')
   })
 }
+
+test('a slow consumer gets a fresh price although requests fail and events were missed', limit, async (t) => {
+  const events = [rounds[0], rounds[4]].map((row) => `event: stored\ndata: ${JSON.stringify(row)}\n\n`).join('event: missed\n\n')
+  const node = await follow(t, 'ETH-USD', {
+    [ETH]: [json({}, 429)],
+    '/v1/stream?pair=ETH-USD': [(response) => response.write(events)],
+  })
+  await node.next()
+  await sleep(300)
+  node.now += FIRST_EXPIRES
+  assert.equal(await node.next(), '4.5')
+})
+
+const thenRefused = () => [(response) => response.end('id: 0\n\n'), json({}, 429)]
+
+test('a halted pair resumes although the stream is refused', limit, async (t) => {
+  const node = await follow(t, PAIRS, {
+    [LIST]: thenRefused(),
+    [ETH]: [json({ halted: true }, 404), ...latest(rounds[4])],
+    [BTC]: [...latest(btcRounds[0]), ...latest(btcRounds[2])],
+  })
+  assert.equal(await node.next(2), 'ETH-USD halted,0.25')
+  setTimeout(() => (node.now += FIRST_EXPIRES), 1000)
+  assert.equal(await node.next(2), '2.25,4.5')
+})
+
+test('a refused stream asks for every pair before it fails', limit, async (t) => {
+  const halted = ['A-USD', 'B-USD', 'C-USD']
+  const pairs = [...halted, 'ETH-USD']
+  const routes = { [`/v1/stream?pairs=${pairs}`]: thenRefused(), [ETH]: [...latest(rounds[0]), ...latest(rounds[4])] }
+  for (const pair of halted) {
+    const [respond] = latest(sign({ pair }), true)
+    routes[LATEST + pair] = [respond, (response) => setTimeout(respond, 700, response)]
+  }
+  const node = await follow(t, pairs, routes)
+  await node.next(4)
+  setTimeout(() => (node.now += FIRST_EXPIRES), 1000)
+  assert.equal(await node.next(5), 'A-USD halted,B-USD halted,C-USD halted,ETH-USD stale,4.5')
+  await assert.rejects(node.next(Infinity), { code: 'stale' })
+})

@@ -308,7 +308,7 @@ class _Watch:
         self.round = EPOCH  # of the last price, if there is one
         self.behind = False  # the node may have a price that the stream won't send
         self.failure: GossipPriceError | None = None  # set once the price has expired and the node has failed to replace it
-        self._reported = False  # the caller knows that there is no fresh price
+        self.reported = False  # the caller knows that there is no fresh price
         self._max_age = max_age
         self._expiry = math.inf  # by the wall clock, which can be set back
         self._deadline = time.monotonic() + max_age  # by the monotonic clock, which can stop while the machine sleeps
@@ -320,14 +320,14 @@ class _Watch:
     def accept(self, price: VerifiedPrice) -> VerifiedPrice:
         self.round = price.round_time
         self.failure = None
-        self._reported = False
+        self.reported = False
         self._expiry = _dated_at(price) + self._max_age
         self._deadline = time.monotonic() + self._expiry - time.time()
         return price
 
     def report_once(self, error: GossipPriceError) -> Iterator[StalePair]:
-        if not self._reported:
-            self._reported = True
+        if not self.reported:
+            self.reported = True
             yield StalePair(self.pair, error)
 
 
@@ -347,6 +347,7 @@ class _Follower:
         self._retry = retry
         self._delays = _backoff(retry)
         self._catch_up_at = time.monotonic()
+        self._requests_work = True
 
     def updates(self) -> Iterator[VerifiedPrice | StalePair]:
         """Verify each price just before it is yielded, so that it can't expire in between."""
@@ -357,18 +358,24 @@ class _Follower:
                 if watch.failure:
                     yield from watch.report_once(watch.failure)
             failures = [watch.failure for watch in self._watches if watch.failure]
-            if len(failures) == len(self._watches):
+            still_asking = self._is_polling() and any(watch.behind for watch in self._watches)
+            if len(failures) == len(self._watches) and not still_asking:
                 raise next((failure for failure in failures if not failure.halted), failures[0])
 
+    def _is_polling(self) -> bool:
+        """Report whether requests work while the stream doesn't, such as at a proxy's limit on streams."""
+        return self._subscription.problem is not None and self._requests_work
+
     def _listen(self) -> Iterator[VerifiedPrice]:
-        """Yield the stream's new prices for one turn, which ends early if events were missed."""
+        """Yield the stream's new prices for one turn. Missed events end it early, unless a pair has failed."""
         end = time.monotonic() + POLL_INTERVAL
         while (remaining := end - time.monotonic()) > 0:
             event = self._subscription.next(remaining)
             if event.get("event") == "missed":
                 for watch in self._watches:
                     watch.behind = True
-                return
+                if not any(watch.failure for watch in self._watches):
+                    return
             if _has_row(event) and (price := self._read(event.get("data", ""))):
                 yield price
 
@@ -406,14 +413,19 @@ class _Follower:
                     yielded = True
                     yield update
                 self._delays = _backoff(self._retry)
+                self._requests_work = True
             except GossipPriceError as error:
                 if not _is_outage(error):
                     raise
                 self._catch_up_at = time.monotonic() + next(self._delays)
+                self._requests_work = False
                 self._give_up(self._watches, error)
                 return
         if not yielded:  # if a whole turn found nothing, the remaining requests would only delay the bad news
             self._give_up(expired)
+        elif expired and self._is_polling():  # without a stream, only a request can show that a stale pair has resumed
+            for watch in self._watches:
+                watch.behind |= watch.reported
 
     def _fetch(self, watch: _Watch) -> Iterator[VerifiedPrice | StalePair]:
         expired = watch.remaining() <= 0

@@ -342,6 +342,36 @@ class FollowTest(MockNodeTest):
                 time.time.return_value += FIRST_EXPIRES + 3
                 self.assertEqual(self.next(), "4.5")
 
+    def test_a_slow_consumer_gets_a_fresh_price_although_requests_fail_and_events_were_missed(self):
+        events = reply(event(0, "stored", ROUNDS[0]) + "event: missed\n\n" + event(1, "stored", ROUNDS[4]), then="")
+        self.follow(PAIRS, [reply(status=429)], listed=events)
+        self.next()
+        time.sleep(0.3)
+        time.time.return_value += FIRST_EXPIRES
+        self.assertEqual(self.next(), "4.5")
+
+    def follow_until_refused(self, eth, btc):
+        """Read two updates. The stream is then refused, and a second later the first round expires."""
+        client, _ = self.serve(eth, others={"prices/latest?pair=BTC-USD": btc, LIST: [reply("id: 0\n\n"), reply(status=429)]})
+        self.stream = self.enterContext(closing(client.stream(PAIRS, max_age=60, retry=0.01)))
+        self.next(2)
+        threading.Timer(1, setattr, [time.time, "return_value", time.time() + FIRST_EXPIRES]).start()
+
+    def test_a_halted_pair_resumes_although_the_stream_is_refused(self):
+        self.follow_until_refused([HALTED_WITHOUT_PRICE, latest(ROUNDS[4])], [latest(BTC[0]), latest(BTC[2])])
+        self.assertEqual(self.next(2), "2.25,4.5")
+
+    def test_a_refused_stream_asks_for_every_pair_before_it_fails(self):
+        def slow_latest(client, pair, fetch=Client.latest, **options):
+            if pair == "ETH-USD":
+                time.sleep(gossip_price.DIAGNOSIS_TIMEOUT)  # like many halted pairs, it uses up a turn
+            return fetch(client, pair, **options)
+
+        self.follow_until_refused([halted(ROUNDS[0])], [latest(BTC[0]), latest(BTC[4])])
+        with mock.patch.object(Client, "latest", slow_latest):
+            self.assertEqual(self.next(3), "ETH-USD halted,BTC-USD stale,4.25")
+        self.assertFails("stale", self.next, 2)
+
 
 def second(n):
     """Return the start of ROUNDS[n]."""
