@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -88,19 +87,8 @@ func sharedSettings(cfg config.Config) map[string]string {
 	return settings
 }
 
-// signingChecks are the checks that fail because of the node's own inability to sign. The other members would learn of
-// that only in the next round, or not until they needed its signature.
-var signingChecks = []string{"signer", "clock", "price", "journal"}
-
-// noteFailing takes the node's failing checks. It tells the other members at once if that changes whether it can sign.
-func (h *heartbeater) noteFailing(failing []health.Check) {
-	name := ""
-	for _, check := range failing {
-		if slices.Contains(signingChecks, check.Name) {
-			name = check.Name
-			break
-		}
-	}
+// setBlockedBy tells the other members at once if this node has become able or unable to sign.
+func (h *heartbeater) setBlockedBy(name string) {
 	if before := h.blockedBy.Swap(name); before != nil && before != name {
 		global.Notify(h.wake)
 	}

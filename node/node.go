@@ -101,7 +101,7 @@ func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 	}
 	n.excused.Store(uint64(excuseStart(ctx, n.identity, n.journal)))
 	n.Board = n.monitor.startChecks(n.completeSnapshot, n.metrics)
-	n.heartbeater.noteFailing(n.Ready())
+	n.reportFitness(n.Ready())
 	n.page = dashboard.New(n, parts.Version)
 	n.registerCollectors()
 	return n, nil
@@ -194,7 +194,7 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() { n.watchRoster(ctx, n.applyRoster) })
 	running.Go(func() { n.heartbeater.Run(ctx) })
 	running.Go(func() { n.janitor.Run(ctx) })
-	running.Go(func() { n.monitor.Run(ctx, n.heartbeater.noteFailing) })
+	running.Go(func() { n.monitor.Run(ctx, n.reportFitness) })
 	running.Go(func() { n.confirmStart(ctx) })
 	err := n.link.network.Run(ctx)
 	running.Wait()

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -29,6 +30,8 @@ type observer struct {
 	// untested lists the pairs for which the sources have returned neither a price nor a halt since the node started.
 	// Readiness depends on them, so they are fetched even if they are signed, until a new round fetches all pairs.
 	untested []price.Pair
+	// isTested is set once untested is empty. Other goroutines read it.
+	isTested atomic.Bool
 }
 
 const (
@@ -155,10 +158,10 @@ func (o *observer) observe(
 		return nil
 	}
 	fetched := time.Now()
-	o.recordFetch(fetch)
 	if attempt.Number == 0 && !justStarted {
 		o.untested = nil
 	}
+	o.recordFetch(fetch)
 	o.gauge.AddSince(fetched)
 	if err := o.publish(ctx, fetch); err != nil {
 		o.log.Error("failed to sign observation", "round_time", roundTime(attempt.Round), "err", err)
@@ -190,6 +193,7 @@ func (o *observer) recordFetch(fetch fetchResult) {
 		_, isMissing := slices.BinarySearch(missing, pair)
 		return !isMissing
 	})
+	o.isTested.Store(len(o.untested) == 0)
 }
 
 // publish signs the fetched prices and gossips the observation.

@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"math/bits"
+	"slices"
 
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -34,6 +35,23 @@ func (n *Node) completeSnapshot(s *health.Snapshot) {
 		s.Outbox = writing.Err
 	} else {
 		s.Store = writing.Err
+	}
+}
+
+// signingChecks are the checks that fail because of the node's own inability to sign.
+var signingChecks = []string{"signer", "clock", "price", "journal"}
+
+// reportFitness tells the other members what keeps this node from signing, given its failing checks. They would
+// otherwise learn of it only in the next round, or not until they needed its signature.
+func (n *Node) reportFitness(failing []health.Check) {
+	i := slices.IndexFunc(failing, func(c health.Check) bool { return slices.Contains(signingChecks, c.Name) })
+	switch {
+	case i >= 0:
+		n.heartbeater.setBlockedBy(failing[i].Name)
+	case !n.observer.isTested.Load(): // a restart may have broken only some pairs, which leaves the node ready
+		n.heartbeater.setBlockedBy("price")
+	default:
+		n.heartbeater.setBlockedBy("")
 	}
 }
 

@@ -52,9 +52,12 @@ func TestRestartedNodeIsReadyOnlyIfItGetsPrices(t *testing.T) { //nolint:paralle
 		if !becomesReady(member, time.Minute) {
 			t.Errorf("a minute after its source recovered, the node fails %v, want it ready", member.Ready())
 		}
+		simulation.Pass(10 * time.Second)
+		wantMargin(n, 0, member.Signer().Short()) // it still has no price for ACME-USD
 		api.setAll(n, "open")
 		simulation.Pass(time.Minute)
 		wantCheck(n, member, "price", health.OK, "2 prices")
+		wantMargin(n, 1)
 	}, useDefaultRounds)
 }
 
