@@ -111,16 +111,21 @@ export class Client {
    * It reconnects as needed, and can skip rounds. It throws if a row is invalid, or if the last price is older than
    * `maxAgeMs` and the node has no fresh one. It waits up to `maxAgeMs` for the first price.
    */
-  stream<Pair extends string>(pair: Pair, options: StreamOptions): AsyncGenerator<VerifiedPrice, void>
+  stream(pair: string, options: StreamOptions): AsyncGenerator<VerifiedPrice, void> {
+    // JavaScript may pass a list too. An overload for that would keep wrappers of this method from compiling.
+    return this.#follow(pair, options) as AsyncGenerator<VerifiedPrice, void>
+  }
+
   /**
    * Follows several pairs over one connection. A pair without a fresh price yields one `StalePair`, and resumes with
    * its next price. It throws if a row is invalid, or once every pair is stale.
    */
-  stream<List extends readonly string[]>(pairs: List, options: StreamOptions): AsyncGenerator<PairUpdate, void>
-  // One pair comes first for arguments of type any, and last for Parameters and ReturnType.
-  // The type parameters let a subclass or a fake accept only one pair.
-  stream(pair: string, options: StreamOptions): AsyncGenerator<VerifiedPrice, void>
-  async *stream(pairs: string | readonly string[], options: StreamOptions): AsyncGenerator<PairUpdate, void> {
+  streamMany(pairs: readonly string[], options: StreamOptions): AsyncGenerator<PairUpdate, void> {
+    return this.#follow(pairs, options)
+  }
+
+  /** Yields a `StalePair` only if `pairs` is a list. */
+  async *#follow(pairs: string | readonly string[], options: StreamOptions): AsyncGenerator<PairUpdate, void> {
     const list = parsePairs(pairs)
     checkMaxAge(options)
     const { maxAgeMs, signal, idleTimeoutMs = 30_000, retryMs = 2_000 } = options

@@ -10,6 +10,7 @@ declare const client: Client, options: StreamOptions, untyped: any
 for await (const update of client.stream(untyped, options)) update.price
 const pair: Parameters<Client['stream']>[0] = 'ETH-USD'
 const fake: Pick<Client, 'stream'> = { async *stream(pair: string) {} }
+const wrapper: Pick<Client, 'stream'> = { stream: (pair, options) => client.stream(pair, options) }
 class Subclass extends Client {
   override stream(pair: string, options: StreamOptions): AsyncGenerator<VerifiedPrice, void> {
     return super.stream(pair, options)
@@ -17,7 +18,7 @@ class Subclass extends Client {
 }
 
 // @ts-expect-error: a list can yield a stale pair
-for await (const update of client.stream(['ETH-USD'], options)) update.price
+for await (const update of client.streamMany(['ETH-USD'], options)) update.price
 `
 
 test('programs that stream one pair keep compiling', () => {
