@@ -65,6 +65,20 @@ func TestGapIsReportedUntilItIsFilled(t *testing.T) { //nolint:paralleltest // s
 	})
 }
 
+// With short rounds, the search skips through the journal, and must not skip the absence that follows.
+func TestGapIsFoundAfterAFullJournal(t *testing.T) { //nolint:paralleltest // see simulate
+	simulate(t, 2, func(t *testing.T, s network) {
+		s.Settings.FetchPriceInterval, s.Settings.MinimumSignerCount = 30*time.Second, 1
+		away := s.Nodes[1]
+		away.UseOwnDatabase()
+		s.StartAll()
+		pass(35 * time.Minute)
+		s.runAfter(time.Hour, s.Nodes[:1])
+		s.runAfter(29*time.Hour, s.Nodes)
+		wantHistory(t, away, health.Warning, "after 30 hours")
+	})
+}
+
 // To a journal, a halt of every pair looks like this outage.
 func TestOutageAndNewMemberAreNoGaps(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 4, func(t *testing.T, s network) {

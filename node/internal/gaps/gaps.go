@@ -30,6 +30,8 @@ const (
 	quietPause = 10 * time.Minute
 	// unfinishedInterval is how often a pause is examined before it ends, as in a halt or on a node's first day.
 	unfinishedInterval = time.Hour
+	// A search lists the journal in strides, and skips a stride if a sample at its end has a certificate.
+	stride, sample = 15 * 60, 10 // seconds
 	// maxExamined limits the periods that one search examines. The next search continues from there.
 	maxExamined = 16
 	// maxGaps limits the list. The oldest are kept, because the command that fills one also fills all later ones.
@@ -151,30 +153,28 @@ func (f *Finder) search(ctx context.Context) error {
 	if f.searched > horizon+1 { // the clock was set back
 		f.searched, f.certified = 0, 0
 	}
-	isFirst := f.searched == 0
 	f.searched = max(f.searched, consensus.Round(max(0, f.Now().Add(-lookback).Unix())))
-	if isFirst && f.Policy.Interval < time.Minute {
-		f.skipCertified(ctx, horizon)
-	}
-	if f.searched > horizon {
-		return nil
-	}
-	entries, err := f.Journal.Index(ctx, f.searched, horizon)
-	if err != nil {
-		return err
-	}
 	examined := 0
-	for _, entry := range entries {
-		if f.isLongPause(f.certified, entry.Round) {
-			if examined == maxExamined {
-				return nil
-			}
-			examined++
-			if err := f.examine(ctx, entry.Round); err != nil {
-				return err
-			}
+	for from := f.searched; from <= horizon; from = max(from+stride, f.searched) {
+		entries, err := f.Journal.Index(ctx, from, min(from+stride-1, horizon))
+		if err != nil {
+			return err
 		}
-		f.searched, f.certified = entry.Round+1, entry.Round
+		for _, entry := range entries {
+			if f.isLongPause(f.certified, entry.Round) {
+				if examined == maxExamined {
+					return nil
+				}
+				examined++
+				if err := f.examine(ctx, entry.Round); err != nil {
+					return err
+				}
+			}
+			f.searched, f.certified = entry.Round+1, entry.Round
+		}
+		if len(entries) > 0 && f.Policy.Interval < time.Minute {
+			f.skipCertified(ctx, horizon)
+		}
 	}
 	isDue := horizon.Start().Sub(f.searched.Start()) > unfinishedInterval
 	if isDue && f.isLongPause(f.certified, horizon) {
@@ -189,7 +189,6 @@ func (f *Finder) search(ctx context.Context) error {
 // skipCertified samples the journal, and advances the search until a sample is empty. Listing a day of short rounds
 // would make every restart expensive. The rounds near the horizon, where an absence ends, are never skipped.
 func (f *Finder) skipCertified(ctx context.Context, horizon consensus.Round) {
-	const stride, sample = 15 * 60, 10 // seconds
 	for f.searched+2*stride < horizon {
 		from := f.Policy.RoundAt((f.searched + stride).Start())
 		entries, err := f.Journal.Index(ctx, from, from+sample)
