@@ -155,7 +155,7 @@ export class Follower {
       }
     }
     // If a whole turn found nothing, the remaining requests would only delay the bad news.
-    if (!yielded) return this.#giveUp(expired)
+    if (!yielded) this.#giveUp(expired)
     // Without a stream, only a request can show that a stale pair has resumed.
     if (expired.length > 0 && this.#isPolling()) {
       for (const watch of watches) watch.behind ||= watch.reported

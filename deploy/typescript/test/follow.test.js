@@ -123,6 +123,17 @@ test('a halted pair resumes although the stream is refused', limit, async (t) =>
   assert.equal(await node.next(2), '2.25,4.5')
 })
 
+test('a refused stream survives one market opening as the other closes', limit, async (t) => {
+  const node = await follow(t, PAIRS, {
+    [LIST]: thenRefused(),
+    [ETH]: [json({ halted: true }, 404), ...latest(rounds[4])],
+    [BTC]: latest(btcRounds[0], true),
+  })
+  await node.next(2)
+  setTimeout(() => (node.now += FIRST_EXPIRES), 1000)
+  assert.equal(await node.next(2), 'BTC-USD halted,4.5')
+})
+
 test('a refused stream asks for every pair before it fails', limit, async (t) => {
   const halted = ['A-USD', 'B-USD', 'C-USD']
   const pairs = [...halted, 'ETH-USD']

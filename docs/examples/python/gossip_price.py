@@ -423,7 +423,7 @@ class _Follower:
                 return
         if not yielded:  # if a whole turn found nothing, the remaining requests would only delay the bad news
             self._give_up(expired)
-        elif expired and self._is_polling():  # without a stream, only a request can show that a stale pair has resumed
+        if expired and self._is_polling():  # without a stream, only a request can show that a stale pair has resumed
             for watch in self._watches:
                 watch.behind |= watch.reported
 

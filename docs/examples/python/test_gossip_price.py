@@ -361,6 +361,10 @@ class FollowTest(MockNodeTest):
         self.follow_until_refused([HALTED_WITHOUT_PRICE, latest(ROUNDS[4])], [latest(BTC[0]), latest(BTC[2])])
         self.assertEqual(self.next(2), "2.25,4.5")
 
+    def test_a_refused_stream_survives_one_market_opening_as_the_other_closes(self):
+        self.follow_until_refused([HALTED_WITHOUT_PRICE, latest(ROUNDS[4])], [halted(BTC[0])])
+        self.assertEqual(self.next(2), "BTC-USD halted,4.5")
+
     def test_a_refused_stream_asks_for_every_pair_before_it_fails(self):
         def slow_latest(client, pair, fetch=Client.latest, **options):
             if pair == "ETH-USD":
