@@ -146,7 +146,7 @@ func (f *Finder) logClosed(ctx context.Context, gap Gap) {
 	log.Info("gap in the history closed")
 }
 
-// search examines the journal's pauses among the rounds that catch-up no longer covers. If the node has missed
+// search examines the journal's pauses among the rounds that are too old for catch-up. If the node has missed
 // nothing, it queries neither the database nor the peers.
 func (f *Finder) search(ctx context.Context) error {
 	horizon := f.Policy.WantFrom(f.Policy.RoundAt(f.Now()))
