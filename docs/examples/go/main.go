@@ -5,7 +5,8 @@
 //
 //	go run ./docs/examples/go URL PAIR NETWORK QUORUM ROSTER|ADDRESS...
 //
-// QUORUM is ignored if the roster has quorum lines. Restart the command after the roster changes.
+// QUORUM is ignored if the roster has quorum lines. The roster is read once, so restart the command with the new
+// file before a roster change takes effect.
 package main
 
 import (
@@ -14,6 +15,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"log"
 	"net/http"
 	"os"
@@ -27,6 +29,9 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
+// timeout limits the wait for a response or an event. An idle stream sends a keep-alive every 15 s.
+const timeout = 30 * time.Second
+
 func main() {
 	if len(os.Args) < 6 {
 		log.Fatal("usage: URL PAIR NETWORK QUORUM ROSTER|ADDRESS...")
@@ -39,9 +44,12 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	r := reader{url: os.Args[1], pair: os.Args[2], network: os.Args[3], verifier: verifier}
-	for path := "/v1/prices/latest?pair="; ; path = "/v1/stream?pair=" {
-		if err := r.read(path); err != nil {
+	r := reader{url: os.Args[1], pair: os.Args[2], network: os.Args[3], verifier: verifier, out: os.Stdout}
+	if err := r.printLatest(); err != nil {
+		log.Print(err)
+	}
+	for {
+		if err := r.follow(); err != nil {
 			log.Print(err)
 		}
 		time.Sleep(time.Second) // the stream can close at any time, so reconnect
@@ -87,48 +95,67 @@ func parseAddresses(args []string) ([]signing.Address, error) {
 type reader struct {
 	url, pair, network string
 	verifier           *consensus.Verifier
+	out                io.Writer
 	event              string          // ID of the last event, for resuming the stream
 	round              consensus.Round // round of the last price printed
 }
 
-// read requests path and prints the price, or the stream of prices, in the response.
-func (r *reader) read(path string) error {
-	const idleTimeout = 30 * time.Second // a node sends a keep-alive every 15 s
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	idle := time.AfterFunc(idleTimeout, cancel)
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url+path+r.pair, http.NoBody)
+// get requests a route for the reader's pair, and returns the body of a successful response.
+func (r *reader) get(ctx context.Context, route string) (io.ReadCloser, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url+route+"?pair="+r.pair, http.NoBody)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	request.Header.Set("Last-Event-ID", r.event)
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
+		return nil, err
+	}
+	if response.StatusCode != http.StatusOK {
+		_ = response.Body.Close()
+		return nil, fmt.Errorf("%s: %s", request.URL, response.Status)
+	}
+	return response.Body, nil
+}
+
+// printLatest prints the node's latest price.
+func (r *reader) printLatest() error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	body, err := r.get(ctx, "/v1/prices/latest")
+	if err != nil {
 		return err
 	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", request.URL, response.Status)
+	defer body.Close()
+	var latest struct{ Proof consensus.Row }
+	if err := json.NewDecoder(body).Decode(&latest); err != nil {
+		return err
 	}
-	if response.Header.Get("Content-Type") == "application/json" {
-		var latest struct{ Proof consensus.Row }
-		if err := json.NewDecoder(response.Body).Decode(&latest); err != nil {
-			return err
-		}
-		return r.print(&latest.Proof)
+	return r.print(&latest.Proof)
+}
+
+// follow prints new prices until the event stream closes or falls silent.
+func (r *reader) follow() error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	idle := time.AfterFunc(timeout, cancel)
+	defer idle.Stop()
+	body, err := r.get(ctx, "/v1/stream")
+	if err != nil {
+		return err
 	}
-	lines := bufio.NewScanner(response.Body)
+	defer body.Close()
+	var eventType string
+	lines := bufio.NewScanner(body)
 	for lines.Scan() {
-		idle.Reset(idleTimeout)
+		idle.Reset(timeout)
 		switch name, value, _ := strings.Cut(lines.Text(), ": "); name {
 		case "id":
 			r.event = value
+		case "event":
+			eventType = value
 		case "data":
-			var row consensus.Row
-			if err := json.Unmarshal([]byte(value), &row); err != nil {
-				return err
-			}
-			if err := r.print(&row); err != nil {
+			if err := r.handle(eventType, value); err != nil {
 				return err
 			}
 		}
@@ -136,15 +163,33 @@ func (r *reader) read(path string) error {
 	return lines.Err()
 }
 
+// handle processes one event. It ignores unknown types, which a later version of the node may add.
+func (r *reader) handle(eventType, data string) error {
+	switch eventType {
+	case "certificate", "stored":
+		var row consensus.Row
+		if err := json.Unmarshal([]byte(data), &row); err != nil {
+			return err
+		}
+		return r.print(&row)
+	case "missed": // the node restarted or this reader fell behind, so the latest price may never be streamed
+		if err := r.printLatest(); err != nil {
+			log.Print(err) // the stream itself still works
+		}
+	}
+	return nil
+}
+
 // print verifies a row, and prints it if it belongs to the expected network and pair and is newer than the
-// last one.
+// last one. A stream sends each row twice, and not always in round order.
 func (r *reader) print(row *consensus.Row) error {
 	if err := r.verifier.Verify(row); err != nil {
 		return err
 	}
 	if row.Network == r.network && string(row.Pair) == r.pair && row.Round() > r.round {
 		r.round = row.Round()
-		fmt.Printf("%s %s, observed %s ago\n", row.Pair, row.Price, time.Since(row.ObservedTime.UTC()).Round(time.Millisecond))
+		age := time.Since(row.ObservedTime.UTC()).Round(time.Millisecond)
+		fmt.Fprintf(r.out, "%s %s, observed %s ago\n", row.Pair, row.Price, age)
 	}
 	return nil
 }
