@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
-	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // A custom source's URL, headers and body may contain secrets, and a server may echo them in any encoding. So
@@ -29,7 +28,7 @@ const steadyAge = time.Hour
 const checkDefinition = "Compare the source's response with its definition in GP_FEEDS. Also check its API key and symbols."
 
 // queryAPI sends one request to a custom JSON API.
-func (f *fetch) queryAPI(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
+func (f *fetch) queryAPI(ctx context.Context, s *source, r request) ([]sourceResult, *requestError) {
 	root, response, failure := f.requestJSON(ctx, s, r.path, r.body)
 	if failure != nil {
 		return nil, failure
@@ -57,19 +56,19 @@ func dateOf(header http.Header, now time.Time) time.Time {
 
 // readPrices returns the result for each listing of a request, from a response with the given date. A missing price
 // is a failure and never price.ErrNoSuchPair, because an error response looks the same.
-func (f *fetch) readPrices(s *feeds.Source, r request, root any, date time.Time) []price.SourcePrice {
-	results := make([]price.SourcePrice, len(r.listings))
+func (f *fetch) readPrices(s *feeds.Source, r request, root any, date time.Time) []sourceResult {
+	results := make([]sourceResult, len(r.listings))
 	for i, l := range r.listings {
-		p, at, err := readPrice(s, document{root, &l.ticker}, date, f.Now())
-		results[i] = price.SourcePrice{Price: p, Err: err}
+		result, at := readPrice(s, document{root, &l.ticker}, date, f.Now())
+		results[i] = result
 		switch {
 		case hasBook(results[i]):
 			l.pricedAt, l.priceTime = f.Now(), at
 			results[i].Steady = s.Contract != nil || s.MaxAge >= steadyAge
-		case !errors.Is(err, price.ErrHalted):
-			results[i].Err = &requestError{error: err, cause: CauseMalformed, remedy: checkDefinition}
+		case !isHalted(result):
+			results[i].Err = &requestError{error: result.Err, cause: CauseMalformed, remedy: checkDefinition}
 		case f.Now().Sub(l.pricedAt) > s.MaxHalt:
-			results[i].Err = overlongHalt(s, l, err)
+			results[i].Err = overlongHalt(s, l, result.Err)
 		}
 	}
 	return results

@@ -1,7 +1,6 @@
 package source
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -11,63 +10,69 @@ import (
 // maxSpread is the widest spread at which a book's midpoint is a price under any rule, in ppm.
 const maxSpread = 10_000
 
-// wideBookError is the result of a source that is valid except for its spread. Books widen in a crash, so the rules
-// still use it: it can contradict a price, and a median's tolerance can accept its midpoint.
-type wideBookError struct{ bid, ask price.Price }
+// book is the best bid and ask of a market.
+type book struct{ bid, ask price.Price }
+
+// wideBookError tells the caller why a wide book has no price. The rules read sourceResult.wide instead.
+type wideBookError book
 
 func (e wideBookError) Error() string {
 	return fmt.Sprintf("bid %s and ask %s are more than 1%% apart", e.bid, e.ask)
 }
 
-// checkSpread fails if bid and ask are crossed or too far apart. It must be the last check of a price.
-func checkSpread(bid, ask price.Price) error {
-	switch {
-	case bid.Compare(ask) > 0:
-		return newRequestError(CauseMalformed, "bid %s is above ask %s", bid, ask)
-	case !ask.Within(bid, maxSpread):
-		return &requestError{
-			error: wideBookError{bid, ask},
-			cause: CauseMalformed,
-			remedy: "To accept wider spreads, use GP_PRICERULE=median with at least three sources, " +
-				"and set GP_MEDIANTOLERANCE (or the pair's tolerance in GP_FEEDS) above the spread.",
-		}
+// resultOfBook returns mid as the price, unless the book is crossed or wide. It must be the last check of a price,
+// because the rules assume that a wide book is otherwise valid.
+func resultOfBook(b book, mid price.Price) sourceResult {
+	if b.bid.Compare(b.ask) > 0 {
+		return failedResult(newRequestError(CauseMalformed, "bid %s is above ask %s", b.bid, b.ask))
 	}
-	return nil
+	if b.ask.Within(b.bid, maxSpread) {
+		return pricedResult(mid)
+	}
+	result := failedResult(&requestError{
+		error: wideBookError(b),
+		cause: CauseMalformed,
+		remedy: "To accept wider spreads, use GP_PRICERULE=median with at least three sources, " +
+			"and set GP_MEDIANTOLERANCE (or the pair's tolerance in GP_FEEDS) above the spread.",
+	})
+	result.wide = b
+	return result
 }
 
+func isWide(s sourceResult) bool { return s.wide != book{} }
+
 // bookOf returns the bid and ask of a wide book in the pair's currency. For any other result, both are its price.
-func bookOf(s price.SourcePrice) (bid, ask price.Price) {
-	if wide, ok := errors.AsType[wideBookError](s.Err); ok {
-		return converted(wide.bid, s.Conversion), converted(wide.ask, s.Conversion)
+func bookOf(s sourceResult) (bid, ask price.Price) {
+	if isWide(s) {
+		return converted(s.wide.bid, s.Conversion), converted(s.wide.ask, s.Conversion)
 	}
 	return s.Price, s.Price
 }
 
 // hasBook reports whether a result is a price or a wide book.
-func hasBook(s price.SourcePrice) bool {
+func hasBook(s sourceResult) bool {
 	bid, _ := bookOf(s)
 	return !bid.IsZero()
 }
 
 // nearestTo returns the price in a result's book that is nearest to p, or zero if it has no book.
-func nearestTo(p price.Price, s price.SourcePrice) price.Price {
+func nearestTo(p price.Price, s sourceResult) price.Price {
 	bid, ask := bookOf(s)
 	return price.Min(price.Max(p, bid), ask)
 }
 
 // supports reports whether a result's price, or any price in its wide book, agrees with p.
-func supports(s price.SourcePrice, p price.Price, ppm uint64) bool {
+func supports(s sourceResult, p price.Price, ppm uint64) bool {
 	return nearestTo(p, s).Within(p, ppm)
 }
 
 // withSpreadUpTo prices a wide book at its midpoint, if its spread is at most ppm.
-func withSpreadUpTo(s price.SourcePrice, ppm uint64) price.SourcePrice {
-	wide, isWide := errors.AsType[wideBookError](s.Err)
-	if !isWide || !hasBook(s) || !wide.ask.Within(wide.bid, ppm) {
+func withSpreadUpTo(s sourceResult, ppm uint64) sourceResult {
+	if !isWide(s) || !hasBook(s) || !s.wide.ask.Within(s.wide.bid, ppm) {
 		return s
 	}
-	mid := wide.bid.Middle(wide.ask).Div(one, convertedDigits) // halving can add a digit
-	s.Price, s.Err = converted(mid, s.Conversion), nil
+	mid := s.wide.bid.Middle(s.wide.ask).Div(one, convertedDigits) // halving can add a digit
+	s.Price, s.wide, s.Err = converted(mid, s.Conversion), book{}, nil
 	if c := s.Conversion; c != nil {
 		s.Conversion = &price.Conversion{Pair: c.Pair, Price: mid, Leg: c.Leg}
 	}
@@ -76,7 +81,7 @@ func withSpreadUpTo(s price.SourcePrice, ppm uint64) price.SourcePrice {
 
 // withObjectingBooks gives each wide book that doesn't support p its nearer side as a price. A book that does gets
 // none, because it may be wide enough to support anything.
-func withObjectingBooks(results []price.SourcePrice, p price.Price, ppm uint64) []price.SourcePrice {
+func withObjectingBooks(results []sourceResult, p price.Price, ppm uint64) []sourceResult {
 	results = slices.Clone(results)
 	for i, s := range results {
 		if !supports(s, p, ppm) {

@@ -41,7 +41,7 @@ const (
 )
 
 // send sends one request and returns a result for each of its listings.
-func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
+func (f *fetch) send(ctx context.Context, s *source, r request) ([]sourceResult, *requestError) {
 	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
 	defer cancel()
 	query := f.queryAPI
@@ -70,7 +70,7 @@ func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourceP
 	return results, failure
 }
 
-func (f *fetch) queryExchange(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
+func (f *fetch) queryExchange(ctx context.Context, s *source, r request) ([]sourceResult, *requestError) {
 	response, failure := s.do(ctx, s.url+r.path+r.selected, "")
 	if failure != nil {
 		return nil, failure

@@ -35,12 +35,12 @@ type fetch struct {
 	graceEnd time.Time
 	queues   []*queue
 
-	results   map[*listing]price.SourcePrice // a listing without a result counts as timed out
-	recorded  atomic.Bool                    // a source reported that its prices are recorded
-	recording atomic.Pointer[price.Pair]     // the pair that a source has recorded; all others are synthetic
+	results   map[*listing]sourceResult  // a listing without a result counts as timed out
+	recorded  atomic.Bool                // a source reported that its prices are recorded
+	recording atomic.Pointer[price.Pair] // the pair that a source has recorded; all others are synthetic
 
 	// These fields are computed from results on demand, and are nil after a change.
-	quotes map[*feed]*price.Quote
+	quotes map[*feed]*quote
 	needs  map[*listing]need
 }
 
@@ -73,7 +73,7 @@ type try struct {
 	request
 	queue   *queue
 	retries int
-	results []price.SourcePrice
+	results []sourceResult
 	err     *requestError
 }
 
@@ -231,11 +231,11 @@ func (f *fetch) needFor(t *try) (most need) {
 
 func (f *fetch) needOf(fd *feed) need {
 	switch q := f.quote(fd); {
-	case Rule(fd.Rule) != Median && len(q.Sources) > 0 && isUnlisted(q.Sources[0]): // the primary doesn't list it
+	case Rule(fd.Rule) != Median && len(q.results) > 0 && isUnlisted(q.results[0]): // the primary doesn't list it
 		return optional
 	case q.Price.IsZero():
 		return toPrice
-	case !isConfirmed(q.Sources, q.Price, f.MaxDeviation) || f.isUnsettled(fd):
+	case !isConfirmed(q.results, q.Price, f.MaxDeviation) || f.isUnsettled(fd):
 		return toConfirm
 	}
 	return optional
@@ -273,7 +273,7 @@ func (f *fetch) record(t *try) {
 		f.restartGrace()
 	case t.err.cause == CauseTimeout && t.retries > 0: // keep the earlier, more specific error
 	default:
-		t.results = slices.Repeat([]price.SourcePrice{{Err: t.err}}, len(t.listings))
+		t.results = slices.Repeat([]sourceResult{failedResult(t.err)}, len(t.listings))
 		f.setResults(t)
 		f.handleFailure(t)
 	}
@@ -338,10 +338,10 @@ func (f *fetch) skip(q *queue, err error) {
 			return false
 		}
 		for _, l := range t.listings {
-			f.results[l] = price.SourcePrice{Err: err}
+			f.results[l] = failedResult(err)
 			// Assume that a halted market is still halted. Otherwise a source with many pairs would look broken.
 			if last := l.reusable.result; isHalted(last) && errors.Is(err, price.ErrNotAsked) {
-				f.results[l] = price.SourcePrice{Err: fmt.Errorf("%w; %w", last.Err, err)}
+				f.results[l] = failedResult(fmt.Errorf("%w; %w", last.Err, err))
 			}
 		}
 		f.quotes, f.needs = nil, nil

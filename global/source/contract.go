@@ -12,7 +12,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
-	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // maxLag limits the age of the latest block if the price has its own time. Otherwise an RPC that has fallen behind
@@ -21,7 +20,7 @@ const maxLag = 10 * time.Minute
 
 // queryContract calls a view function at the chain's latest block. It doesn't use ethclient, so that the
 // requests get the same limits, backoff and secret handling as those of other sources.
-func (f *fetch) queryContract(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
+func (f *fetch) queryContract(ctx context.Context, s *source, r request) ([]sourceResult, *requestError) {
 	contract := s.custom.Contract
 	var chainID hexutil.Uint64
 	if failure := f.callRPC(ctx, s, &chainID, "eth_chainId"); failure != nil {

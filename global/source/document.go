@@ -19,10 +19,10 @@ import (
 
 // readPrice returns a pair's price from a response and the price's time, unless it is halted, stale or out of
 // bounds. date applies if the source has no time.
-func readPrice(s *feeds.Source, d document, date, now time.Time) (price.Price, time.Time, error) {
+func readPrice(s *feeds.Source, d document, date, now time.Time) (sourceResult, time.Time) {
 	haltErr := d.checkHalt(s.HaltIf)
 	if errors.Is(haltErr, price.ErrHalted) || errors.Is(haltErr, errAmbiguous) { // a halted source may omit its price
-		return price.Price{}, time.Time{}, haltErr
+		return failedResult(haltErr), time.Time{}
 	}
 	bid, ask, err := d.bidAndAsk(s.Reading)
 	p := bid.Middle(ask)
@@ -30,10 +30,10 @@ func readPrice(s *feeds.Source, d document, date, now time.Time) (price.Price, t
 		p = p.Div(one, convertedDigits) // halving can add a digit
 	}
 	at, timeErr := d.time(s, date, now)
-	if err := cmp.Or(err, haltErr, timeErr, s.Bounds.Check(p), checkSpread(bid, ask)); err != nil {
-		return price.Price{}, at, err
+	if err := cmp.Or(err, haltErr, timeErr, s.Bounds.Check(p)); err != nil {
+		return failedResult(err), at
 	}
-	return p, at, nil
+	return resultOfBook(book{bid, ask}, p), at
 }
 
 // document is an API's decoded JSON or a contract's words, and the pair to look up in it.

@@ -27,7 +27,7 @@ func (m *Market) DialWith(dial func(ctx context.Context, network, addr string) (
 
 // Decide applies the rule to prices, where zero means that the source failed.
 func (r Rule) Decide(prices []price.Price, minimum int, ppm uint64) price.Price {
-	results := make([]price.SourcePrice, len(prices))
+	results := make([]sourceResult, len(prices))
 	for i, p := range prices {
 		results[i].Price = p
 	}
@@ -37,7 +37,7 @@ func (r Rule) Decide(prices []price.Price, minimum int, ppm uint64) price.Price 
 
 // Combine applies the rule to results that agree if they are within 1%.
 func (r Rule) Combine(results []price.SourcePrice) price.Price {
-	combined, _ := r.combine(results, 0, 10_000, nil)
+	combined, _ := r.combine(fromSourcePrices(results), 0, 10_000, nil)
 	return combined
 }
 

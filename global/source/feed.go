@@ -1,8 +1,6 @@
 package source
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -129,99 +127,4 @@ func (fd *feed) allRoutes(yield func(route) bool) {
 			return
 		}
 	}
-}
-
-// quote returns a feed's quote from the current results.
-func (f *fetch) quote(fd *feed) *price.Quote {
-	if f.quotes == nil {
-		f.quotes = make(map[*feed]*price.Quote, len(f.wanted))
-	}
-	if f.quotes[fd] == nil {
-		f.quotes[fd] = new(f.newQuote(fd))
-	}
-	return f.quotes[fd]
-}
-
-func (f *fetch) newQuote(fd *feed) price.Quote {
-	recording := f.recording.Load()
-	q := price.Quote{
-		Pair:     fd.Pair,
-		At:       f.Now().UTC(),
-		Sources:  make([]price.SourcePrice, len(fd.routes)),
-		Recorded: fd.usesExchange && f.recorded.Load(),
-		MadeUp:   fd.usesExchange && recording != nil && *recording != fd.Pair,
-	}
-	for i, r := range fd.routes {
-		result, known := f.results[r.listing]
-		if !r.listing.isTraded {
-			result.Err = price.ErrNoSuchPair
-		} else if !known {
-			result.Err = errTimeout
-		}
-		result.Source = r.source.Name
-		q.Sources[i] = result
-		if r.leg != nil {
-			convert(&q.Sources[i], r.listing.pair, f.quote(r.leg))
-		}
-	}
-	f.rejectFalseHalts(fd, q.Sources)
-	fd.dropOutdated(q.Sources, f.MaxDeviation)
-	q.Price, q.Err = fd.decide(q.Sources, f.MaxDeviation)
-	q.Thin = fd.isThin(q.Sources, f.MaxDeviation)
-	if q.Err != nil {
-		if fd.isHalted(q.Sources, f.MaxDeviation) {
-			q.Err, q.Thin = price.ErrHalted, false
-		} else if errors.Is(q.Err, errSourceFailed) {
-			q.Err = nil
-		}
-		return q
-	}
-	// Timestamp the price with the arrival of its response. Subtracting the age from the current time stays
-	// correct even if the wall clock has been adjusted since.
-	chosen := q.Sources[slices.IndexFunc(q.Sources, func(r price.SourcePrice) bool { return r.Price == q.Price })]
-	q.At = q.At.Add(chosen.Took - time.Since(f.began))
-	if chosen.Conversion != nil && chosen.Conversion.Leg.At.Before(q.At) {
-		q.At = chosen.Conversion.Leg.At
-	}
-	return q
-}
-
-// convert turns a source's result for a market into a result in the leg's other currency.
-func convert(result *price.SourcePrice, market price.Pair, leg *price.Quote) {
-	result.Conversion = &price.Conversion{Pair: market, Price: result.Price, Leg: leg}
-	result.Price = converted(result.Price, result.Conversion)
-	switch {
-	case errors.Is(leg.Err, price.ErrHalted) && !isUnlisted(*result):
-		result.Err = fmt.Errorf("%s is %w", leg.Pair, price.ErrHalted)
-	case result.Err != nil:
-	case leg.Price.IsZero(): // the leg's error isn't wrapped, because this source does list its pair
-		result.Err = fmt.Errorf("no %s price to convert with (%s)", leg.Pair, explainNoPrice(leg).Error())
-	case result.Price.IsZero():
-		result.Err = errors.New("the converted price is out of range")
-	}
-}
-
-// converted applies a conversion, which may be nil, to a price from its market.
-func converted(p price.Price, c *price.Conversion) price.Price {
-	switch {
-	case c == nil:
-		return p
-	case c.Leg.Pair.Quote() == c.Pair.Quote():
-		return p.Div(c.Leg.Price, convertedDigits)
-	}
-	return p.Mul(c.Leg.Price, convertedDigits)
-}
-
-// decide applies the feed's rule and bounds to its sources' results. It may give wide books among them a price.
-func (fd *feed) decide(results []price.SourcePrice, ppm uint64) (p price.Price, err error) {
-	if p = fd.tolerantMedian(results, ppm); p.IsZero() {
-		p, err = Rule(fd.Rule).combine(results, fd.Minimum, ppm, fd.objectors)
-	}
-	if err == nil {
-		err = fd.Bounds.Check(p)
-	}
-	if err != nil {
-		return price.Price{}, err
-	}
-	return p, nil
 }

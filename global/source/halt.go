@@ -21,19 +21,19 @@ var (
 	}
 )
 
-func isHalted(s price.SourcePrice) bool { return errors.Is(s.Err, price.ErrHalted) }
+func isHalted(s sourceResult) bool { return errors.Is(s.Err, price.ErrHalted) }
 
 // isHalted reports whether a halt explains why a feed has no price: a source reports one, and the rule would yield
 // no price even if the sources that are down or disagree were fixed. A stale source counts as halted here, because
 // that is how a closed market looks in an API without a flag for it.
-func (fd *feed) isHalted(results []price.SourcePrice, ppm uint64) bool {
+func (fd *feed) isHalted(results []sourceResult, ppm uint64) bool {
 	if !slices.ContainsFunc(results, isHalted) {
 		return false
 	}
 	fixed := slices.Clone(results)
 	for i, r := range results {
 		if !isHalted(r) && !errors.Is(r.Err, errStale) && !isUnlisted(r) {
-			fixed[i] = price.SourcePrice{Price: one}
+			fixed[i] = pricedResult(one)
 		}
 	}
 	_, err := Rule(fd.Rule).combine(fixed, fd.Minimum, ppm, nil)
@@ -42,7 +42,7 @@ func (fd *feed) isHalted(results []price.SourcePrice, ppm uint64) bool {
 
 // rejectFalseHalts turns the sources' halts into failures if at least two live sources report an open market, and
 // fewer report a closed one. A source without halt_if reports neither, because it may repeat the closing price.
-func (f *fetch) rejectFalseHalts(fd *feed, results []price.SourcePrice) {
+func (f *fetch) rejectFalseHalts(fd *feed, results []sourceResult) {
 	var open, closed int
 	for _, r := range fd.routes {
 		switch custom := r.source.custom; {

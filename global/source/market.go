@@ -1,9 +1,8 @@
 // Package source fetches prices from exchanges, JSON APIs and contracts.
 //
 // Market.Fetch has three steps. plan.go lists the requests for the wanted pairs, except for results that reuse.go
-// has kept. collect.go sends them, within the rate limits in limit.go. feed.go then converts the results, and rule.go
-// chooses among them, with primary.go for the first rule and tolerance.go for a median's tolerance. book.go lets
-// them use wide order books. If there is no price, halt.go decides whether that is an outage.
+// has kept. collect.go sends them, within the rate limits in limit.go. quote.go then turns the results into prices.
+// To read the price rules, start at its newQuote, which makes the decisions in order.
 //
 // client.go sends one request. The response is read by response.go for the exchanges in exchange.go, and by api.go
 // or contract.go for a custom source, which both pass it to document.go. replay.go is a mock server that serves
@@ -156,10 +155,10 @@ func (m *Market) Fetch(ctx context.Context, pairs []price.Pair, found func(price
 	}
 	var missing []error
 	for _, fd := range wanted {
-		quote := f.quote(fd)
-		found(*quote)
-		if quote.Price.IsZero() {
-			missing = append(missing, fmt.Errorf("%s: %w", fd.Pair, explainNoPrice(quote)))
+		q := f.quote(fd)
+		found(q.Quote)
+		if q.Price.IsZero() {
+			missing = append(missing, fmt.Errorf("%s: %w", fd.Pair, explainNoPrice(q)))
 		}
 	}
 	if len(missing) > 0 {

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // maxSingles is the maximum number of single-pair requests to a source that has a bulk call.
@@ -37,8 +35,8 @@ func withLegs(wanted []*feed) []*feed {
 
 // plan returns the requests that the feeds need from each source, and the earlier results that make
 // others unnecessary. Requests for legs come first, so that a source's request limit drops them last.
-func plan(wanted []*feed, now time.Time) (map[*source][]request, map[*listing]price.SourcePrice) {
-	reused := map[*listing]price.SourcePrice{}
+func plan(wanted []*feed, now time.Time) (map[*source][]request, map[*listing]sourceResult) {
+	reused := map[*listing]sourceResult{}
 	listings := map[*source][]*listing{}
 	seen := make(map[*listing]bool, len(wanted))
 	for _, fd := range withLegs(wanted) {

@@ -15,9 +15,9 @@ const grossFactor = 10
 var errDisputed = errors.New("the primary source was contradicted earlier, and no source has confirmed it since")
 
 // primaryOf returns the first source's price, unless the other sources show that it is wrong.
-func primaryOf(results []price.SourcePrice, ppm uint64, objectors []string) (price.Price, error) {
+func primaryOf(results []sourceResult, ppm uint64, objectors []string) (price.Price, error) {
 	primary, others := results[0], withObjectingBooks(results[1:], results[0].Price, ppm)
-	isOutvoted := func(by []price.SourcePrice) bool {
+	isOutvoted := func(by []sourceResult) bool {
 		rest := agreementOf(by, ppm)
 		return rest.near >= 2 && !primary.Price.Within(rest.median, ppm)
 	}
@@ -55,13 +55,13 @@ func isGross(a, b price.Price, ppm uint64) bool {
 }
 
 // objectorsAfter returns the objectors for a feed's next fetch. A price ends the dispute.
-func objectorsAfter(q *price.Quote, objectors []string, ppm uint64) []string {
+func objectorsAfter(q *quote, objectors []string, ppm uint64) []string {
 	if !q.Price.IsZero() {
 		return nil
 	}
 	if errors.Is(q.Err, errDisagree) {
-		for _, s := range q.Sources {
-			if hasBook(s) && !supports(s, q.Sources[0].Price, ppm) && !slices.Contains(objectors, s.Source) {
+		for _, s := range q.results {
+			if hasBook(s) && !supports(s, q.results[0].Price, ppm) && !slices.Contains(objectors, s.Source) {
 				objectors = append(objectors, s.Source)
 			}
 		}

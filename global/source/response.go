@@ -23,9 +23,9 @@ const (
 // information about any of the pairs.
 func (e *Exchange) parseResponse(
 	r request, status int, body []byte, now time.Time, limit time.Duration,
-) ([]price.SourcePrice, *requestError) {
+) ([]sourceResult, *requestError) {
 	root := decodeJSON(body)
-	results := slices.Repeat([]price.SourcePrice{{Err: price.ErrNoSuchPair}}, len(r.listings))
+	results := slices.Repeat([]sourceResult{failedResult(price.ErrNoSuchPair)}, len(r.listings))
 	search := newMatcher(r.call, root)
 	hasPair := false
 	for i, l := range r.listings {
@@ -33,11 +33,11 @@ func (e *Exchange) parseResponse(
 		if !ok {
 			continue
 		}
-		midPrice, err := found.midPrice(now, limit)
-		if err != nil && status != http.StatusOK {
+		result := found.result(now, limit)
+		if result.Err != nil && status != http.StatusOK {
 			continue // an error response in array form can match a pattern by accident
 		}
-		results[i] = price.SourcePrice{Price: midPrice, Err: err}
+		results[i] = result
 		hasPair = true
 	}
 	switch {
@@ -73,21 +73,18 @@ func decodeJSON(text []byte) any {
 	return value
 }
 
-// midPrice returns the midpoint of bid and ask. It fails if they are crossed, too far apart or stale.
-func (c captures) midPrice(now time.Time, limit time.Duration) (price.Price, error) {
+// result returns the midpoint of bid and ask as the price, unless they are stale, crossed or too far apart.
+func (c captures) result(now time.Time, limit time.Duration) sourceResult {
 	bid, ask, err := c.bidAndAsk()
 	if err != nil {
-		return price.Price{}, newRequestError(CauseMalformed, "%w", err)
+		return failedResult(newRequestError(CauseMalformed, "%w", err))
 	}
 	if text := c["{TIME}"]; text != "" {
 		if at := parseUnixTime(text); now.Sub(at) > limit {
-			return price.Price{}, newRequestError(CauseMalformed, "stale price from %s", at.UTC())
+			return failedResult(newRequestError(CauseMalformed, "stale price from %s", at.UTC()))
 		}
 	}
-	if err := checkSpread(bid, ask); err != nil {
-		return price.Price{}, err
-	}
-	return bid.Middle(ask), nil
+	return resultOfBook(book{bid, ask}, bid.Middle(ask))
 }
 
 // bidAndAsk returns the captured bid and ask. If the exchange has only a single rate, both are that rate.

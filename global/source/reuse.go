@@ -10,7 +10,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
-	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // errOutdated replaces a reused result that the live ones contradict. Unlike a failed source, it has no vote.
@@ -23,21 +22,21 @@ var errOutdated error = &requestError{
 // reusable is a custom source's result that stands in for its response until the next refresh. That is at a multiple
 // of the period, whenever the request was, so that all nodes refresh together.
 type reusable struct {
-	result      price.SourcePrice
+	result      sourceResult
 	from, until time.Time
 	// These are set if the whole response was unusable.
 	failingSince, retryAt time.Time
 }
 
 // reuse returns a listing's kept result, if it still applies.
-func (l *listing) reuse(s *feeds.Source, now time.Time) (_ price.SourcePrice, ok bool) {
+func (l *listing) reuse(s *feeds.Source, now time.Time) (_ sourceResult, ok bool) {
 	r := &l.reusable
 	if now.Before(r.from) || !now.Before(r.until) || !r.retryAt.IsZero() && !now.Before(r.retryAt) {
-		return price.SourcePrice{}, false
+		return sourceResult{}, false
 	}
 	if err := checkAge("the price's time", l.priceTime, now, s); err != nil && hasBook(r.result) {
 		stale := &requestError{error: err, cause: CauseMalformed, remedy: "Raise max_age, or lower refresh."}
-		return price.SourcePrice{Err: stale}, true
+		return failedResult(stale), true
 	}
 	return r.result, true
 }
@@ -49,8 +48,8 @@ func (l *listing) reuse(s *feeds.Source, now time.Time) (_ price.SourcePrice, ok
 func (f *fetch) keep(s *feeds.Source, t *try) {
 	now, period := f.Now(), cmp.Or(s.Refresh, f.Interval)
 	from := floor(f.planned, period)
-	reportsHalt := func(r price.SourcePrice) bool { return isHalted(r) || errors.Is(r.Err, errOverlongHalt) }
-	isUsable := slices.ContainsFunc(t.results, func(r price.SourcePrice) bool { return hasBook(r) || reportsHalt(r) })
+	reportsHalt := func(r sourceResult) bool { return isHalted(r) || errors.Is(r.Err, errOverlongHalt) }
+	isUsable := slices.ContainsFunc(t.results, func(r sourceResult) bool { return hasBook(r) || reportsHalt(r) })
 	for i, l := range t.listings {
 		r := reusable{result: t.results[i], from: from, until: from.Add(period)}
 		switch {
@@ -71,7 +70,7 @@ func (f *fetch) keep(s *feeds.Source, t *try) {
 // dropOutdated discards each reused price, unless most live prices agree with it or there are none. The
 // market may have moved since, so a reused price may confirm the live sources, but never decide among them.
 // The exception is the last check on a lone live source.
-func (fd *feed) dropOutdated(results []price.SourcePrice, ppm uint64) {
+func (fd *feed) dropOutdated(results []sourceResult, ppm uint64) {
 	for i, s := range results {
 		if !s.Reused || !hasBook(s) {
 			continue
@@ -89,14 +88,14 @@ func (fd *feed) dropOutdated(results []price.SourcePrice, ppm uint64) {
 		}
 		isLastCheck := i > 0 && agreeing+opposed == 1 && fd.checksLoneSource(s, results, ppm)
 		if opposed >= max(agreeing, 1) && !isLastCheck {
-			results[i].Price, results[i].Err = price.Price{}, errOutdated
+			results[i].discard(errOutdated)
 		}
 	}
 }
 
 // checksLoneSource reports whether a reused cross-check counts as it did when it was fresh, given that only one live
 // source has a price. Under the first rule, nothing else would stop a wrong one.
-func (fd *feed) checksLoneSource(reused price.SourcePrice, results []price.SourcePrice, ppm uint64) bool {
+func (fd *feed) checksLoneSource(reused sourceResult, results []sourceResult, ppm uint64) bool {
 	if Rule(fd.Rule) == Median || fd.Minimum > 1 { // these already distrust a lone source
 		return false
 	}

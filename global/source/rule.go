@@ -37,7 +37,7 @@ func (e tooFewError) Error() string {
 
 // combine applies the rule to the sources' results for a pair. Prices agree if they are within ppm. objectors
 // are the sources that have contradicted the primary source since the pair last had a price.
-func (r Rule) combine(results []price.SourcePrice, minimum int, ppm uint64, objectors []string) (price.Price, error) {
+func (r Rule) combine(results []sourceResult, minimum int, ppm uint64, objectors []string) (price.Price, error) {
 	if r == Median && minimum == 0 {
 		minimum = min(2, len(results)) // a median of one would let the last remaining source set the price
 	}
@@ -62,7 +62,7 @@ func (r Rule) combine(results []price.SourcePrice, minimum int, ppm uint64, obje
 }
 
 // vote gives each result one vote. Sources that count as one can outvote only the other sources of their own leg.
-func (r Rule) vote(results []price.SourcePrice, ppm uint64, objectors []string) (p price.Price, err error) {
+func (r Rule) vote(results []sourceResult, ppm uint64, objectors []string) (p price.Price, err error) {
 	if r == Median {
 		p, err = medianOf(results, ppm)
 	} else {
@@ -71,8 +71,8 @@ func (r Rule) vote(results []price.SourcePrice, ppm uint64, objectors []string) 
 	if err != nil {
 		return p, err
 	}
-	leg := legOf(results[slices.IndexFunc(results, func(s price.SourcePrice) bool { return s.Price == p })])
-	isOutsider := func(s price.SourcePrice) bool { return !s.Price.IsZero() && legOf(s) != leg }
+	leg := legOf(results[slices.IndexFunc(results, func(s sourceResult) bool { return s.Price == p })])
+	isOutsider := func(s sourceResult) bool { return !s.Price.IsZero() && legOf(s) != leg }
 	if slices.Contains(doubtfulLegs(results, ppm), leg) && !isConfirmed(results, p, ppm) &&
 		slices.ContainsFunc(withObjectingBooks(results, p, ppm), isOutsider) {
 		return price.Price{}, errDisagree
@@ -82,12 +82,12 @@ func (r Rule) vote(results []price.SourcePrice, ppm uint64, objectors []string) 
 
 // independent returns one result per independent source. A wrong leg makes all of its sources wrong in the same
 // way, so those that share a doubtful leg count as one: the one with their median price, or the primary source.
-func (r Rule) independent(results []price.SourcePrice, ppm uint64) []price.SourcePrice {
+func (r Rule) independent(results []sourceResult, ppm uint64) []sourceResult {
 	for _, leg := range doubtfulLegs(results, ppm) {
-		usesLeg := func(s price.SourcePrice) bool { return legOf(s) == leg }
-		group := filter(results, func(s price.SourcePrice) bool { return usesLeg(s) && !isUnlisted(s) })
+		usesLeg := func(s sourceResult) bool { return legOf(s) == leg }
+		group := filter(results, func(s sourceResult) bool { return usesLeg(s) && !isUnlisted(s) })
 		median := agreementOf(group, 0).median
-		kept := slices.IndexFunc(group, func(s price.SourcePrice) bool { return s.Price == median })
+		kept := slices.IndexFunc(group, func(s sourceResult) bool { return s.Price == median })
 		if r != Median && usesLeg(results[0]) {
 			kept = 0
 		}
@@ -99,7 +99,7 @@ func (r Rule) independent(results []price.SourcePrice, ppm uint64) []price.Sourc
 
 // doubtfulLegs returns the legs whose price may be wrong. Even a trusted leg is doubtful
 // against two direct sources that agree, because a leg can lag behind them in a depeg.
-func doubtfulLegs(results []price.SourcePrice, ppm uint64) (legs []*price.Quote) {
+func doubtfulLegs(results []sourceResult, ppm uint64) (legs []*price.Quote) {
 	for _, result := range results {
 		leg := legOf(result)
 		if leg == nil || leg.Price.IsZero() || isUnlisted(result) || slices.Contains(legs, leg) {
@@ -114,44 +114,29 @@ func doubtfulLegs(results []price.SourcePrice, ppm uint64) (legs []*price.Quote)
 
 // isTrusted reports whether neither one wrong source nor reused responses alone can have set a leg's price.
 func isTrusted(leg *price.Quote, ppm uint64) bool {
-	if !slices.ContainsFunc(leg.Sources, func(s price.SourcePrice) bool { return !s.Reused && !s.Price.IsZero() }) {
+	sources := fromSourcePrices(leg.Sources)
+	if !slices.ContainsFunc(sources, func(s sourceResult) bool { return !s.Reused && !s.Price.IsZero() }) {
 		return false
 	}
-	all := agreementOf(leg.Sources, 0)
-	return all.priced >= feeds.MinTolerant && all.median == leg.Price || isConfirmed(leg.Sources, leg.Price, ppm)
+	all := agreementOf(sources, 0)
+	return all.priced >= feeds.MinTolerant && all.median == leg.Price || isConfirmed(sources, leg.Price, ppm)
 }
 
 // isConfirmed reports whether two independent sources agree with p.
-func isConfirmed(results []price.SourcePrice, p price.Price, ppm uint64) bool {
-	agreeing := filter(results, func(s price.SourcePrice) bool { return s.Price.Within(p, ppm) })
+func isConfirmed(results []sourceResult, p price.Price, ppm uint64) bool {
+	agreeing := filter(results, func(s sourceResult) bool { return s.Price.Within(p, ppm) })
 	return len(Median.independent(agreeing, ppm)) >= 2
 }
 
 // isOpposedByDirect reports whether more direct sources agree on another price than on p, which may be zero.
-func isOpposedByDirect(results []price.SourcePrice, p price.Price, ppm uint64) bool {
+func isOpposedByDirect(results []sourceResult, p price.Price, ppm uint64) bool {
 	direct := filter(results, isDirect)
-	opposed := filter(direct, func(s price.SourcePrice) bool { return !s.Price.Within(p, ppm) })
+	opposed := filter(direct, func(s sourceResult) bool { return !s.Price.Within(p, ppm) })
 	return mostAgreeing(opposed, ppm) > countNear(direct, p, ppm)
 }
 
-// legOf returns the leg that a result was converted with, or nil if it is direct.
-func legOf(s price.SourcePrice) *price.Quote {
-	if s.Conversion == nil {
-		return nil
-	}
-	return s.Conversion.Leg
-}
-
-func isDirect(s price.SourcePrice) bool { return s.Conversion == nil }
-
-func isUnlisted(s price.SourcePrice) bool { return errors.Is(s.Err, price.ErrNoSuchPair) }
-
-func filter(results []price.SourcePrice, keep func(price.SourcePrice) bool) []price.SourcePrice {
-	return slices.DeleteFunc(slices.Clone(results), func(s price.SourcePrice) bool { return !keep(s) })
-}
-
 // mostAgreeing returns the largest number of results that agree with one of them.
-func mostAgreeing(results []price.SourcePrice, ppm uint64) (most int) {
+func mostAgreeing(results []sourceResult, ppm uint64) (most int) {
 	for i := range results {
 		most = max(most, countNear(results, results[i].Price, ppm))
 	}
@@ -159,7 +144,7 @@ func mostAgreeing(results []price.SourcePrice, ppm uint64) (most int) {
 }
 
 // countNear returns the number of results that agree with p, which is 0 if p is zero.
-func countNear(results []price.SourcePrice, p price.Price, ppm uint64) (count int) {
+func countNear(results []sourceResult, p price.Price, ppm uint64) (count int) {
 	for i := range results {
 		if results[i].Price.Within(p, ppm) {
 			count++
@@ -169,7 +154,7 @@ func countNear(results []price.SourcePrice, p price.Price, ppm uint64) (count in
 }
 
 // medianOf returns the median if a majority of the voters agree with it.
-func medianOf(results []price.SourcePrice, ppm uint64) (price.Price, error) {
+func medianOf(results []sourceResult, ppm uint64) (price.Price, error) {
 	all := agreementOf(results, ppm)
 	switch voters := countVoters(results, all); {
 	case 2*all.near > voters:
@@ -182,7 +167,7 @@ func medianOf(results []price.SourcePrice, ppm uint64) (price.Price, error) {
 
 // countVoters returns the number of sources of which a median needs a majority. Failed sources count as well.
 // Otherwise, two bad sources out of four could set the price while a third is down.
-func countVoters(results []price.SourcePrice, all agreement) (voters int) {
+func countVoters(results []sourceResult, all agreement) (voters int) {
 	for _, result := range results {
 		// A source that was not queried matters only if the others disagree.
 		isExcused := all.near == all.priced && errors.Is(result.Err, price.ErrNotAsked)
@@ -204,7 +189,7 @@ type agreement struct {
 	lowest, highest price.Price
 }
 
-func agreementOf(results []price.SourcePrice, ppm uint64) agreement {
+func agreementOf(results []sourceResult, ppm uint64) agreement {
 	prices := make([]price.Price, 0, 16) // stays on the stack
 	for i := range results {
 		if p := results[i].Price; !p.IsZero() {
@@ -222,20 +207,20 @@ func agreementOf(results []price.SourcePrice, ppm uint64) agreement {
 }
 
 // explainNoPrice returns the main reason that a quote has no price.
-func explainNoPrice(q *price.Quote) error {
-	hasFailed := func(r price.SourcePrice) bool { return r.Err != nil && !isUnlisted(r) }
-	i := slices.IndexFunc(q.Sources, hasFailed)
+func explainNoPrice(q *quote) error {
+	hasFailed := func(r sourceResult) bool { return r.Err != nil && !isUnlisted(r) }
+	i := slices.IndexFunc(q.results, hasFailed)
 	switch {
-	case len(q.Sources) == 0:
+	case len(q.results) == 0:
 		return errNoSource
 	case errors.Is(q.Err, price.ErrHalted):
-		i = slices.IndexFunc(q.Sources, isHalted)
+		i = slices.IndexFunc(q.results, isHalted)
 	case q.Err != nil && i < 0:
 		return q.Err
 	case q.Err != nil:
-		return fmt.Errorf("%w (%s: %w)", q.Err, q.Sources[i].Source, q.Sources[i].Err)
-	case i < 0 || agreementOf(q.Sources, 0).priced > 0: // only the primary source matters
+		return fmt.Errorf("%w (%s: %w)", q.Err, q.results[i].Source, q.results[i].Err)
+	case i < 0 || agreementOf(q.results, 0).priced > 0: // only the primary source matters
 		i = 0
 	}
-	return fmt.Errorf("%s: %w", q.Sources[i].Source, q.Sources[i].Err)
+	return fmt.Errorf("%s: %w", q.results[i].Source, q.results[i].Err)
 }

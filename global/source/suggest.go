@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,12 +32,13 @@ func (m *Market) Suggest(ctx context.Context, quotes []price.Quote) map[price.Pa
 	advice := map[price.Pair]string{}
 	var candidates []*feed
 	for _, q := range quotes {
-		if !q.Price.IsZero() || slices.ContainsFunc(q.Sources, isHalted) {
+		results := resultsOf(&q)
+		if !q.Price.IsZero() || slices.ContainsFunc(results, isHalted) {
 			continue
 		}
 		median := feed{Feed: m.feed(q.Pair).Feed}
 		median.Rule = string(Median)
-		if p, err := median.decide(slices.Clone(q.Sources), m.MaxDeviation); err == nil {
+		if p, err := median.decide(slices.Clone(results), m.MaxDeviation); err == nil {
 			fix := "Set GP_PRICERULE=median"
 			if slices.Contains(m.Feeds.Pairs(), q.Pair) {
 				fix = "Add 'rule: median' to its entry in GP_FEEDS"
@@ -45,8 +47,8 @@ func (m *Market) Suggest(ctx context.Context, quotes []price.Quote) map[price.Pa
 			continue
 		}
 		for _, via := range []string{"USDT", "USD"} {
-			if via != q.Pair.Base() && via != q.Pair.Quote() && len(candidates) < maxTrials && m.mayConvert(&q) {
-				candidates = append(candidates, trial.withConversion(median.Feed, q.Sources, via))
+			if via != q.Pair.Base() && via != q.Pair.Quote() && len(candidates) < maxTrials && m.mayConvert(results) {
+				candidates = append(candidates, trial.withConversion(median.Feed, results, via))
 			}
 		}
 	}
@@ -61,16 +63,28 @@ func (m *Market) Suggest(ctx context.Context, quotes []price.Quote) map[price.Pa
 	return advice
 }
 
+// resultsOf restores the results behind a quote that a caller has handed back. A price.SourcePrice has no field for
+// a wide book, so that comes from its error.
+func resultsOf(q *price.Quote) []sourceResult {
+	results := fromSourcePrices(q.Sources)
+	for i, s := range results {
+		if wide, ok := errors.AsType[wideBookError](s.Err); ok {
+			results[i].wide = book(wide)
+		}
+	}
+	return results
+}
+
 // mayConvert reports whether an exchange said that it doesn't list a pair, as opposed to being unreachable.
-func (m *Market) mayConvert(q *price.Quote) bool {
-	return slices.ContainsFunc(q.Sources, func(r price.SourcePrice) bool {
+func (m *Market) mayConvert(results []sourceResult) bool {
+	return slices.ContainsFunc(results, func(r sourceResult) bool {
 		return isUnlisted(r) && m.Feeds.Source(r.Source) == nil
 	})
 }
 
 // withConversion returns a feed with the sources that have a price, and every other exchange converted from
 // the currency via.
-func (m *Market) withConversion(settings feeds.Feed, results []price.SourcePrice, via string) *feed {
+func (m *Market) withConversion(settings feeds.Feed, results []sourceResult, via string) *feed {
 	var refs []feeds.Ref
 	for i, result := range results {
 		if !result.Price.IsZero() {
@@ -98,11 +112,11 @@ func (m *Market) withConversion(settings feeds.Feed, results []price.SourcePrice
 // agree. It returns "" if they give no price, or if none of them is converted.
 func (f *fetch) describeConversion(fd *feed) string {
 	q := f.quote(fd)
-	all := agreementOf(q.Sources, f.MaxDeviation)
-	var agreeing []price.SourcePrice
+	all := agreementOf(q.results, f.MaxDeviation)
+	var agreeing []sourceResult
 	var refs []feeds.Ref
 	var leg *feed
-	for i, result := range q.Sources {
+	for i, result := range q.results {
 		if result.Price.Within(all.median, f.MaxDeviation) && len(refs) < maxSuggested {
 			agreeing, refs = append(agreeing, result), append(refs, fd.Sources[i])
 			if fd.routes[i].leg != nil {

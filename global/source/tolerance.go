@@ -13,15 +13,15 @@ func (fd *feed) isTolerant(ppm uint64) bool { return Rule(fd.Rule) == Median && 
 
 // tolerantMedian returns the median if most sources are within the feed's tolerance of it, and then stores the
 // prices of the wide books that it accepted in results. Otherwise it returns zero, and the strict rule decides.
-func (fd *feed) tolerantMedian(results []price.SourcePrice, ppm uint64) price.Price {
+func (fd *feed) tolerantMedian(results []sourceResult, ppm uint64) price.Price {
 	if !fd.isTolerant(ppm) {
 		return price.Price{}
 	}
-	accepted := make([]price.SourcePrice, len(results))
+	accepted := make([]sourceResult, len(results))
 	for i, s := range results {
 		accepted[i] = withSpreadUpTo(s, fd.Tolerance)
 	}
-	votes := filter(accepted, func(s price.SourcePrice) bool { return !mayMislead(legOf(s), results, ppm) })
+	votes := filter(accepted, func(s sourceResult) bool { return !mayMislead(legOf(s), results, ppm) })
 	all := agreementOf(votes, fd.Tolerance)
 	p := all.median
 	// A leg that lags in a depeg makes all of its sources wrong together, so they can't lead away from the direct ones.
@@ -37,7 +37,7 @@ func (fd *feed) tolerantMedian(results []price.SourcePrice, ppm uint64) price.Pr
 
 // isThin reports whether a feed has lost so many sources that tolerantMedian couldn't do without another. A feed
 // whose sources all work isn't thin, because the operator chose that few. Neither is one that has lost them all.
-func (fd *feed) isThin(results []price.SourcePrice, ppm uint64) bool {
+func (fd *feed) isThin(results []sourceResult, ppm uint64) bool {
 	if !fd.isTolerant(ppm) || !slices.ContainsFunc(results, hasBook) {
 		return false
 	}
@@ -56,8 +56,8 @@ func (fd *feed) isThin(results []price.SourcePrice, ppm uint64) bool {
 }
 
 // mayMislead reports whether an untrusted leg would get several votes against results that don't use it.
-func mayMislead(leg *price.Quote, results []price.SourcePrice, ppm uint64) bool {
-	isOutsider := func(s price.SourcePrice) bool { return hasBook(s) && legOf(s) != leg }
+func mayMislead(leg *price.Quote, results []sourceResult, ppm uint64) bool {
+	isOutsider := func(s sourceResult) bool { return hasBook(s) && legOf(s) != leg }
 	return leg != nil && !isTrusted(leg, ppm) && slices.ContainsFunc(results, isOutsider)
 }
 
@@ -65,7 +65,7 @@ func mayMislead(leg *price.Quote, results []price.SourcePrice, ppm uint64) bool 
 // more than GP_MAXDEVIATION. They can until a majority, including a direct source, agrees closely.
 func (f *fetch) isUnsettled(fd *feed) bool {
 	if q := f.quote(fd); fd.isTolerant(f.MaxDeviation) {
-		listed := filter(q.Sources, func(s price.SourcePrice) bool { return !isUnlisted(s) })
+		listed := filter(q.results, func(s sourceResult) bool { return !isUnlisted(s) })
 		direct := filter(listed, isDirect)
 		if 2*countNear(listed, q.Price, f.MaxDeviation) <= len(listed) ||
 			len(direct) >= 2 && countNear(direct, q.Price, f.MaxDeviation) == 0 {
