@@ -281,6 +281,11 @@ func (e *requestError) isRejection() bool {
 	}, e.status)
 }
 
+// isBusy reports whether the server is overloaded, which says nothing about whether it knows the request.
+func (e *requestError) isBusy() bool {
+	return e.rateLimited || e.retryAfter > 0 || e.cause == CauseTimeout
+}
+
 // isTransient reports whether the same request may succeed a moment later.
 func (e *requestError) isTransient() bool {
 	return e.cause == CauseUnreachable || e.cause == CauseTimeout || e.serverFault ||

@@ -157,13 +157,27 @@ func (q *queue) enqueue(requests []request) {
 	}
 }
 
-// gap returns the interval to keep between a queue's requests. The server at Config.URL may be a proxy for the
-// exchange or a mock without limits, so unless it has returned a rate-limit error, it is paced only if all requests fit.
+// gap returns the interval to keep between a queue's requests.
 func (f *fetch) gap(q *queue) time.Duration {
-	if f.URL != "" && (f.recorded.Load() || (!q.fits && !q.isLimited())) {
-		return 0
+	if f.isPaced(q) {
+		return q.Limit.Gap()
 	}
-	return q.Limit.Gap()
+	return 0
+}
+
+// isPaced reports whether a source's rate limit applies. The server at Config.URL may be a proxy for the exchange
+// or a mock without limits.
+func (f *fetch) isPaced(q *queue) bool {
+	switch {
+	case f.URL == "": // the exchange itself
+		return true
+	case f.recorded.Load(): // a Replay
+		return false
+	case q.isLimited(): // it has returned a rate-limit error
+		return true
+	default: // it could be either, so pace it only if that costs no pair its price
+		return q.fits
+	}
 }
 
 // turn returns when a source may get its next request.
@@ -198,11 +212,14 @@ func (f *fetch) sendDue(ctx context.Context, q *queue, now time.Time, done chan<
 // pick returns the index of the unsent request that is needed most, or -1 if none is worth sending. A paced source
 // gets an optional request only after it has responded to the previous one.
 func (f *fetch) pick(q *queue) int {
-	if len(q.unsent) == 0 || q.rejection != nil || f.turn(q).Sub(f.began) > f.window {
+	isTooLate := f.turn(q).Sub(f.began) > f.window
+	if len(q.unsent) == 0 || q.rejection != nil || isTooLate {
 		return -1
 	}
 	t := slices.MaxFunc(q.unsent, func(a, b *try) int { return cmp.Compare(f.needFor(a), f.needFor(b)) })
-	if f.needFor(t) == optional && (q.onDemand || (f.gap(q) > 0 && len(q.inFlight) > 0)) {
+	awaitsPacedResponse := f.gap(q) > 0 && len(q.inFlight) > 0
+	skipsOptional := q.onDemand || awaitsPacedResponse
+	if f.needFor(t) == optional && skipsOptional {
 		return -1
 	}
 	return slices.Index(q.unsent, t)
@@ -230,8 +247,10 @@ func (f *fetch) needFor(t *try) (most need) {
 }
 
 func (f *fetch) needOf(fd *feed) need {
-	switch q := f.quote(fd); {
-	case Rule(fd.Rule) != Median && len(q.results) > 0 && isUnlisted(q.results[0]): // the primary doesn't list it
+	q := f.quote(fd)
+	hasPrimary := Rule(fd.Rule) != Median && len(q.results) > 0
+	switch {
+	case hasPrimary && isUnlisted(q.results[0]): // no other source can give the pair a price
 		return optional
 	case q.Price.IsZero():
 		return toPrice
@@ -243,11 +262,28 @@ func (f *fetch) needOf(fd *feed) need {
 
 func (f *fetch) restartGrace() { f.graceEnd = time.Now().Add(min(grace, f.window)) }
 
-// isWaiting reports whether any response is still worth waiting for.
+// isWaiting reports whether any response is still worth waiting for, or any request worth sending.
 func (f *fetch) isWaiting(now time.Time) bool {
-	isAwaited := func(t *try) bool { return now.Before(f.graceEnd) || t.queue.isMetered() || f.needFor(t) != optional }
-	return slices.ContainsFunc(f.queues, func(q *queue) bool { return slices.ContainsFunc(q.inFlight, isAwaited) }) ||
-		slices.ContainsFunc(f.queues, func(q *queue) bool { return f.pick(q) >= 0 })
+	for _, q := range f.queues {
+		for _, t := range q.inFlight {
+			if f.isAwaited(t, now) {
+				return true
+			}
+		}
+	}
+	hasMoreToSend := func(q *queue) bool { return f.pick(q) >= 0 }
+	return slices.ContainsFunc(f.queues, hasMoreToSend)
+}
+
+// isAwaited reports whether the fetch still waits for a response. Every response gets the grace period. It gets the
+// whole tryTimeout if its source has a refresh, or if it could still price or confirm a pair. Short rounds shorten
+// both waits, through the window.
+func (f *fetch) isAwaited(t *try, now time.Time) bool {
+	isInGrace := now.Before(f.graceEnd)
+	if isInGrace || t.queue.isMetered() {
+		return true
+	}
+	return f.needFor(t) != optional
 }
 
 // nextEvent returns the first time after now at which a turn comes, or the grace period or the fetch ends.
@@ -256,7 +292,8 @@ func (f *fetch) nextEvent(now time.Time) time.Time {
 	for _, q := range f.queues {
 		events = append(events, f.turn(q))
 	}
-	return slices.MinFunc(slices.DeleteFunc(events, func(at time.Time) bool { return !at.After(now) }), time.Time.Compare)
+	upcoming := slices.DeleteFunc(events, func(at time.Time) bool { return !at.After(now) })
+	return slices.MinFunc(upcoming, time.Time.Compare)
 }
 
 // record stores the outcome of a try, and queues the requests that follow from it.
@@ -282,8 +319,9 @@ func (f *fetch) record(t *try) {
 // replaceBulkCall moves a bulk request's missing pairs to single requests if the server seems to be a mock that
 // knows only those. Mocks written for release 64e38eb respond to the bulk call with any error, or with one pair.
 func (f *fetch) replaceBulkCall(t *try) {
-	isBusy := t.err != nil && (t.err.rateLimited || t.err.retryAfter > 0 || t.err.cause == CauseTimeout)
-	if !t.replaceable || f.URL == "" || f.recorded.Load() || isBusy {
+	isBusy := t.err != nil && t.err.isBusy()
+	mayBeOldMock := f.URL != "" && !f.recorded.Load()
+	if !t.replaceable || !mayBeOldMock || isBusy {
 		return
 	}
 	var listed, missing []*listing
@@ -294,7 +332,8 @@ func (f *fetch) replaceBulkCall(t *try) {
 			missing = append(missing, l)
 		}
 	}
-	if q := t.queue; len(listed) <= 1 {
+	if len(listed) <= 1 {
+		q := t.queue
 		t.listings, t.results = listed, slices.DeleteFunc(t.results, isUnlisted)
 		q.fits, q.onDemand = false, q.isLimited()
 		q.enqueue(q.groupByPath(q.One, missing))
@@ -306,16 +345,24 @@ func (f *fetch) handleFailure(t *try) {
 	q := t.queue
 	q.fits, q.onDemand, q.skipped = false, true, t.err
 	f.obey(q.source, t.err)
-	hasPrice := func(fd *feed) bool { return !f.quote(fd).Price.IsZero() }
-	switch {
-	case t.err.isRejection():
+	if t.err.isRejection() {
 		q.rejection = t.err
-	case !t.err.isTransient() || t.retries == len(retryDelays) || q.isMetered():
-	case t.err.cause == CauseTimeout && slices.ContainsFunc(f.wanted, hasPrice): // a retry would delay the other pairs
-	default:
+		return
+	}
+	if f.isWorthRetrying(t) {
 		q.notBefore = time.Now().Add(retryDelays[t.retries])
 		q.unsent = append(q.unsent, &try{request: t.request, queue: q, retries: t.retries + 1})
 	}
+}
+
+func (f *fetch) isWorthRetrying(t *try) bool {
+	hasRetriesLeft := t.retries < len(retryDelays) && !t.queue.isMetered()
+	if !t.err.isTransient() || !hasRetriesLeft {
+		return false
+	}
+	isPriced := func(fd *feed) bool { return !f.quote(fd).Price.IsZero() }
+	wouldDelayPrices := t.err.cause == CauseTimeout && slices.ContainsFunc(f.wanted, isPriced)
+	return !wouldDelayPrices
 }
 
 // finish records why a queue's remaining requests weren't sent, and updates the source's backoff.
@@ -357,9 +404,10 @@ func (f *fetch) setResults(t *try) {
 	var prices int
 	var failure error
 	for i, result := range t.results {
+		wouldHideFailure := failure != nil && isHalted(result)
 		if withSpreadUpTo(result, t.listings[i].tolerance).Err == nil {
 			prices++
-		} else if !isUnlisted(result) && (failure == nil || !isHalted(result)) {
+		} else if !isUnlisted(result) && !wouldHideFailure {
 			failure = result.Err
 		}
 		result.Took = time.Since(f.began)

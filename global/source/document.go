@@ -18,7 +18,7 @@ import (
 )
 
 // readPrice returns a pair's price from a response and the price's time, unless it is halted, stale or out of
-// bounds. date applies if the source has no time.
+// bounds. The bounds apply after exponent and invert, and before conversion. date applies if the source has no time.
 func readPrice(s *feeds.Source, d document, date, now time.Time) (sourceResult, time.Time) {
 	haltErr := d.checkHalt(s.HaltIf)
 	if errors.Is(haltErr, price.ErrHalted) || errors.Is(haltErr, errAmbiguous) { // a halted source may omit its price
@@ -143,15 +143,18 @@ func (d document) price(template string, exponent int, invert bool) (price.Price
 }
 
 // checkHalt fails if the source is halted. It also fails if the value is missing, so that a mistyped or renamed
-// field doesn't disable the check.
+// field doesn't disable the check. A mistyped value does disable it with ==, whereas with != it stops the price.
+// The check comes before the price is read, so an error response that has the field can pass for a halt.
 func (d document) checkHalt(c feeds.Condition) error {
 	if c.Path == "" {
 		return nil
 	}
 	value, err := d.scalar(c.Path)
 	isEqual, compareErr := compare(value, c.Value)
-	switch isNull := errors.Is(err, errNull); {
-	case c.Value == "null" && (isNull || err == nil):
+	isNull := errors.Is(err, errNull)
+	isPresent := isNull || err == nil
+	switch {
+	case c.Value == "null" && isPresent:
 		isEqual = isNull || isEqual
 	case err != nil:
 		return err
@@ -185,15 +188,17 @@ func compare(value any, b string) (isEqual bool, _ error) {
 	areFlags := errA == nil && errB == nil
 	// One character may be a status code, such as N for normal or F for frozen. Only a response of Y or N that is
 	// compared with a digit is surely a flag.
-	isYesOrNo := y != nil && (strings.EqualFold(a, "Y") || strings.EqualFold(a, "N"))
-	mayBeCodes := isText && len(a) == 1 && len(b) == 1 && !isYesOrNo
+	isYesOrNo := strings.EqualFold(a, "Y") || strings.EqualFold(a, "N")
+	isSurelyFlag := isYesOrNo && y != nil
+	mayBeCodes := isText && len(a) == 1 && len(b) == 1 && !isSurelyFlag
+	hasNumber := x != nil || y != nil
 	isWord := func(text string) bool { return !strings.EqualFold(text, "true") && !strings.EqualFold(text, "false") }
 	switch {
 	case x != nil && y != nil:
 		return x.Cmp(y) == 0, nil
 	case areFlags && !mayBeCodes:
 		return flagA == flagB, nil
-	case areFlags && flagA == flagB && (x != nil || y != nil): // such as "1" and Y, which releases have read both ways
+	case areFlags && flagA == flagB && hasNumber: // such as "1" and Y, which releases have read both ways
 		return false, errAmbiguous
 	case isText && isWord(a) && isWord(b):
 		return strings.EqualFold(a, b), nil

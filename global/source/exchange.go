@@ -67,6 +67,7 @@ const (
 func Exchanges() []Exchange { //nolint:funlen // a table
 	return []Exchange{
 		{ // returns exchange rates that Coinbase derives, not order book prices
+			// Like cryptocom, it reportedly treats USDC as USD, so expect both to be outvoted if USDC loses its peg.
 			Name:    "coinbase",
 			Address: "https://api.coinbase.com",
 			Names: map[string]string{ // its MNT and RON are national currencies, and JUP and LIT are other coins

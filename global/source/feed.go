@@ -66,7 +66,8 @@ func (m *Market) leg(from, to string) *feed {
 }
 
 // asCurrency restricts a leg to the sources that list the pair's quote as a national currency. For example, the leg
-// for ETH-RON is RON-USD and must mean the Romanian leu, but on order books RON is the coin Ronin.
+// for ETH-RON is RON-USD and must mean the Romanian leu, but on order books RON is the coin Ronin. The leg of
+// SOURCE:RON isn't restricted, so there RON does mean the coin, unless its symbol is overridden.
 func (m *Market) asCurrency(settings feeds.Feed, quote string) feeds.Feed {
 	if settings.Pair.Base() != quote || !isMinorCurrency(quote) {
 		return settings
@@ -123,8 +124,16 @@ func (s *source) listing(ref feeds.Ref, pair price.Pair) *listing {
 // allRoutes iterates over the feed's routes and those of its legs. A route may appear more than once.
 func (fd *feed) allRoutes(yield func(route) bool) {
 	for _, r := range fd.routes {
-		if !yield(r) || (r.leg != nil && slices.ContainsFunc(r.leg.routes, func(r route) bool { return !yield(r) })) {
+		if !yield(r) {
 			return
+		}
+		if r.leg == nil {
+			continue
+		}
+		for _, legRoute := range r.leg.routes {
+			if !yield(legRoute) {
+				return
+			}
 		}
 	}
 }

@@ -32,7 +32,8 @@ func (fd *feed) isHalted(results []sourceResult, ppm uint64) bool {
 	}
 	fixed := slices.Clone(results)
 	for i, r := range results {
-		if !isHalted(r) && !errors.Is(r.Err, errStale) && !isUnlisted(r) {
+		looksClosed := isHalted(r) || errors.Is(r.Err, errStale)
+		if !looksClosed && !isUnlisted(r) {
 			fixed[i] = pricedResult(one)
 		}
 	}
@@ -45,15 +46,19 @@ func (fd *feed) isHalted(results []sourceResult, ppm uint64) bool {
 func (f *fetch) rejectFalseHalts(fd *feed, results []sourceResult) {
 	var open, closed int
 	for _, r := range fd.routes {
-		switch custom := r.source.custom; {
-		case custom == nil || custom.HaltIf.Path == "" || f.results[r.listing].Reused:
-		case isHalted(f.results[r.listing]):
+		own := f.results[r.listing] // before conversion, so that a halted leg doesn't count
+		hasHaltIf := r.source.custom != nil && r.source.custom.HaltIf.Path != ""
+		if !hasHaltIf || own.Reused {
+			continue
+		}
+		if isHalted(own) {
 			closed++
-		case hasBook(f.results[r.listing]):
+		} else if hasBook(own) {
 			open++
 		}
 	}
-	if open <= max(closed, 1) {
+	isOpen := open >= 2 && open > closed
+	if !isOpen {
 		return
 	}
 	for i, r := range fd.routes {

@@ -65,7 +65,9 @@ func (s *source) chooseCall(listings []*listing) []request {
 	}
 	singles := s.groupByPath(s.One, listings)
 	isFew := len(singles) <= maxSingles
-	if len(singles) == 1 || s.All.Get == "" || (isFew && strings.Contains(s.All.Answer, "{INVERSE}")) {
+	hasBulkCall := s.All.Get != ""
+	prefersPrecision := isFew && strings.Contains(s.All.Answer, "{INVERSE}")
+	if len(singles) == 1 || !hasBulkCall || prefersPrecision {
 		return singles
 	}
 	bulk := s.groupByPath(s.All, listings)

@@ -28,10 +28,13 @@ type reusable struct {
 	failingSince, retryAt time.Time
 }
 
-// reuse returns a listing's kept result, if it still applies.
+// reuse returns a listing's kept result, if it still applies. Until it expires, the node can't see halt_if change.
+// A kept price goes on aging, so max_age must cover refresh plus the age of the provider's data.
 func (l *listing) reuse(s *feeds.Source, now time.Time) (_ sourceResult, ok bool) {
 	r := &l.reusable
-	if now.Before(r.from) || !now.Before(r.until) || !r.retryAt.IsZero() && !now.Before(r.retryAt) {
+	isCurrent := !now.Before(r.from) && now.Before(r.until)
+	isRetryDue := !r.retryAt.IsZero() && !now.Before(r.retryAt)
+	if !isCurrent || isRetryDue {
 		return sourceResult{}, false
 	}
 	if err := checkAge("the price's time", l.priceTime, now, s); err != nil && hasBook(r.result) {
@@ -75,26 +78,46 @@ func (fd *feed) dropOutdated(results []sourceResult, ppm uint64) {
 		if !s.Reused || !hasBook(s) {
 			continue
 		}
-		bid, ask := bookOf(s)
-		var agreeing, opposed int
-		for _, other := range results {
-			switch {
-			case other.Reused || !hasBook(other):
-			case !supports(other, bid.Middle(ask), ppm):
-				opposed++
-			case other.Err == nil: // a wide book may be wide enough to support anything
-				agreeing++
-			}
+		agreeing, opposed := countLiveVotes(s, results, ppm)
+		isContradicted := opposed > 0 && opposed >= agreeing
+		if !isContradicted {
+			continue
 		}
-		isLastCheck := i > 0 && agreeing+opposed == 1 && fd.checksLoneSource(s, results, ppm)
-		if opposed >= max(agreeing, 1) && !isLastCheck {
+		isCrossCheck := i > 0 // not the primary source
+		hasLoneLiveSource := agreeing+opposed == 1
+		isLastCheck := isCrossCheck && hasLoneLiveSource && fd.checksLoneSource(s, results, ppm)
+		if !isLastCheck {
 			results[i].discard(errOutdated)
 		}
 	}
 }
 
+// countLiveVotes counts the live results for and against a reused one. A wide book can only be against it, because
+// it may be wide enough to support anything.
+func countLiveVotes(reused sourceResult, results []sourceResult, ppm uint64) (agreeing, opposed int) {
+	bid, ask := bookOf(reused)
+	for _, other := range results {
+		if other.Reused || !hasBook(other) {
+			continue
+		}
+		if !supports(other, bid.Middle(ask), ppm) {
+			opposed++
+		} else if !isWide(other) {
+			agreeing++
+		}
+	}
+	return agreeing, opposed
+}
+
 // checksLoneSource reports whether a reused cross-check counts as it did when it was fresh, given that only one live
-// source has a price. Under the first rule, nothing else would stop a wrong one.
+// source has a price. Under the first rule, nothing else would stop a wrong one. In primaryOf, this means:
+//
+//   - One reused price stops the pair if the gap is over grossFactor times ppm.
+//   - Two that agree stop it if the gap is over ppm, unless the pair has a second source without refresh, even one
+//     that is down.
+//
+// The pause lasts until the next refresh, even if the market really moved. Two working sources without refresh avoid
+// it. With a min_sources of 2, the pair instead pauses whenever no reused price confirms the only live one.
 func (fd *feed) checksLoneSource(reused sourceResult, results []sourceResult, ppm uint64) bool {
 	if Rule(fd.Rule) == Median || fd.Minimum > 1 { // these already distrust a lone source
 		return false
@@ -105,15 +128,19 @@ func (fd *feed) checksLoneSource(reused sourceResult, results []sourceResult, pp
 			unmetered++
 		}
 	}
+	if unmetered == 1 { // the pair never has a live cross-check
+		return true
+	}
 	// If the other live sources are just down, an ordinary move must not stop the price until they return.
 	primary := results[0].Price
-	return unmetered == 1 || isGross(primary, nearestTo(primary, reused), ppm)
+	return isGross(primary, nearestTo(primary, reused), ppm)
 }
 
 // readSecrets updates a custom source's request. A new secret may be the fix for a failure, so it ends the backoff.
 func (s *source) readSecrets() {
 	before := s.request
-	if s.request, s.requestErr = s.custom.Request(); reflect.DeepEqual(s.request, before) {
+	s.request, s.requestErr = s.custom.Request()
+	if reflect.DeepEqual(s.request, before) {
 		return
 	}
 	for _, l := range s.listings {

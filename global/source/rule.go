@@ -35,27 +35,37 @@ func (e tooFewError) Error() string {
 	return fmt.Sprintf("only %d sources have a price, and %d are required", e.priced, e.minimum)
 }
 
-// combine applies the rule to the sources' results for a pair. Prices agree if they are within ppm. objectors
+// combine applies the strict rule to the sources' results for a pair. Prices agree if they are within ppm. objectors
 // are the sources that have contradicted the primary source since the pair last had a price.
 func (r Rule) combine(results []sourceResult, minimum int, ppm uint64, objectors []string) (price.Price, error) {
+	// 1. Enough sources must have a price. Under the first rule, the primary source must be one of them.
+	priced := agreementOf(results, ppm).priced
+	if priced == 0 {
+		return price.Price{}, errSourceFailed
+	}
+	if r != Median && !hasPrice(results[0]) {
+		return price.Price{}, errSourceFailed
+	}
 	if r == Median && minimum == 0 {
 		minimum = min(2, len(results)) // a median of one would let the last remaining source set the price
 	}
-	all := agreementOf(results, ppm)
-	switch {
-	case all.priced == 0 || (r != Median && results[0].Price.IsZero()):
-		return price.Price{}, errSourceFailed
-	case all.priced < minimum:
-		return price.Price{}, tooFewError{all.priced, minimum}
+	if priced < minimum {
+		return price.Price{}, tooFewError{priced, minimum}
 	}
+
+	// 2. The sources vote. The outcome stands, unless a wrong leg may have decided it.
 	p, err := r.vote(results, ppm, objectors)
-	if len(doubtfulLegs(results, ppm)) == 0 || !isOpposedByDirect(results, p, ppm) {
+	legMayHaveDecided := len(doubtfulLegs(results, ppm)) > 0 && isOpposedByDirect(results, p, ppm)
+	if !legMayHaveDecided {
 		return p, err
 	}
-	// A wrong leg may have decided the vote, so repeat it among independent sources. Accept the result only if
-	// two direct sources support it, because merging votes can also remove the sources that rejected an outlier.
+
+	// 3. Repeat the vote among independent sources, so that those that share a leg can't outvote two direct sources
+	// that agree. Accept the result only if two direct sources support it, because merging votes can also remove
+	// the sources that rejected an outlier.
 	p, _ = r.vote(r.independent(results, ppm), ppm, objectors)
-	if countNear(filter(results, isDirect), p, ppm) >= 2 && !isOpposedByDirect(results, p, ppm) {
+	hasDirectSupport := countNear(filter(results, isDirect), p, ppm) >= 2
+	if hasDirectSupport && !isOpposedByDirect(results, p, ppm) {
 		return p, nil
 	}
 	return price.Price{}, cmp.Or(err, errDisagree)
@@ -71,10 +81,10 @@ func (r Rule) vote(results []sourceResult, ppm uint64, objectors []string) (p pr
 	if err != nil {
 		return p, err
 	}
-	leg := legOf(results[slices.IndexFunc(results, func(s sourceResult) bool { return s.Price == p })])
-	isOutsider := func(s sourceResult) bool { return !s.Price.IsZero() && legOf(s) != leg }
-	if slices.Contains(doubtfulLegs(results, ppm), leg) && !isConfirmed(results, p, ppm) &&
-		slices.ContainsFunc(withObjectingBooks(results, p, ppm), isOutsider) {
+	leg := legOf(firstWithPrice(results, p))
+	restsOnDoubtfulLeg := slices.Contains(doubtfulLegs(results, ppm), leg) && !isConfirmed(results, p, ppm)
+	isOutsider := func(s sourceResult) bool { return hasPrice(s) && legOf(s) != leg }
+	if restsOnDoubtfulLeg && slices.ContainsFunc(withObjectingBooks(results, p, ppm), isOutsider) {
 		return price.Price{}, errDisagree
 	}
 	return p, nil
@@ -92,34 +102,45 @@ func (r Rule) independent(results []sourceResult, ppm uint64) []sourceResult {
 			kept = 0
 		}
 		first := slices.IndexFunc(results, usesLeg)
-		results = slices.Insert(slices.DeleteFunc(slices.Clone(results), usesLeg), first, group[kept])
+		outsiders := slices.DeleteFunc(slices.Clone(results), usesLeg)
+		results = slices.Insert(outsiders, first, group[kept])
 	}
 	return results
 }
 
 // doubtfulLegs returns the legs whose price may be wrong. Even a trusted leg is doubtful
 // against two direct sources that agree, because a leg can lag behind them in a depeg.
+//
+// That holds at any distance, even beyond a tolerance. The cost is that if a pair's only two direct sources freeze at
+// the same price, they overrule the converted ones, and that price is still signed.
 func doubtfulLegs(results []sourceResult, ppm uint64) (legs []*price.Quote) {
 	for _, result := range results {
 		leg := legOf(result)
-		if leg == nil || leg.Price.IsZero() || isUnlisted(result) || slices.Contains(legs, leg) {
+		isInUse := leg != nil && !leg.Price.IsZero() && !isUnlisted(result)
+		if !isInUse || slices.Contains(legs, leg) {
 			continue
 		}
-		if !isTrusted(leg, ppm) || mostAgreeing(filter(results, isDirect), ppm) >= 2 {
+		if !isTrusted(leg, ppm) || twoDirectAgree(results, ppm) {
 			legs = append(legs, leg)
 		}
 	}
 	return legs
 }
 
+func twoDirectAgree(results []sourceResult, ppm uint64) bool {
+	return mostAgreeing(filter(results, isDirect), ppm) >= 2
+}
+
 // isTrusted reports whether neither one wrong source nor reused responses alone can have set a leg's price.
 func isTrusted(leg *price.Quote, ppm uint64) bool {
 	sources := fromSourcePrices(leg.Sources)
-	if !slices.ContainsFunc(sources, func(s sourceResult) bool { return !s.Reused && !s.Price.IsZero() }) {
+	hasLivePrice := func(s sourceResult) bool { return !s.Reused && hasPrice(s) }
+	if !slices.ContainsFunc(sources, hasLivePrice) {
 		return false
 	}
 	all := agreementOf(sources, 0)
-	return all.priced >= feeds.MinTolerant && all.median == leg.Price || isConfirmed(sources, leg.Price, ppm)
+	isMedianOfEnough := all.priced >= feeds.MinTolerant && all.median == leg.Price
+	return isMedianOfEnough || isConfirmed(sources, leg.Price, ppm)
 }
 
 // isConfirmed reports whether two independent sources agree with p.
@@ -156,24 +177,29 @@ func countNear(results []sourceResult, p price.Price, ppm uint64) (count int) {
 // medianOf returns the median if a majority of the voters agree with it.
 func medianOf(results []sourceResult, ppm uint64) (price.Price, error) {
 	all := agreementOf(results, ppm)
-	switch voters := countVoters(results, all); {
-	case 2*all.near > voters:
+	voters := countVoters(results, all)
+	switch {
+	case isMajority(all.near, voters):
 		return all.median, nil
-	case all.near == all.priced:
+	case all.isUnanimous():
 		return price.Price{}, tooFewError{all.priced, voters/2 + 1}
 	}
 	return price.Price{}, errDisagree
 }
+
+// isMajority reports whether count is more than half of total. An even split has no majority.
+func isMajority(count, total int) bool { return 2*count > total }
 
 // countVoters returns the number of sources of which a median needs a majority. Failed sources count as well.
 // Otherwise, two bad sources out of four could set the price while a third is down.
 func countVoters(results []sourceResult, all agreement) (voters int) {
 	for _, result := range results {
 		// A source that was not queried matters only if the others disagree.
-		isExcused := all.near == all.priced && errors.Is(result.Err, price.ErrNotAsked)
+		isExcused := all.isUnanimous() && errors.Is(result.Err, price.ErrNotAsked)
 		// A leg is most likely to be lost in a depeg, when the direct sources' price matters most.
 		hasNoLeg := result.Conversion != nil && result.Conversion.Leg.Price.IsZero()
-		if !isExcused && !hasNoLeg && !isUnlisted(result) && !errors.Is(result.Err, errOutdated) {
+		abstains := isExcused || hasNoLeg || isUnlisted(result) || errors.Is(result.Err, errOutdated)
+		if !abstains {
 			voters++
 		}
 	}
@@ -183,11 +209,13 @@ func countVoters(results []sourceResult, all agreement) (voters int) {
 // agreement summarizes how well a set of sources agree.
 type agreement struct {
 	priced int         // number of sources with a price
-	median price.Price // median of those prices
+	median price.Price // median of those prices; the lower one if their number is even
 	near   int         // number of prices that agree with the median
 
 	lowest, highest price.Price
 }
+
+func (a agreement) isUnanimous() bool { return a.near == a.priced }
 
 func agreementOf(results []sourceResult, ppm uint64) agreement {
 	prices := make([]price.Price, 0, 16) // stays on the stack

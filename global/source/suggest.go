@@ -125,7 +125,7 @@ func (f *fetch) describeConversion(fd *feed) string {
 		}
 	}
 	p, err := fd.decide(agreeing, f.MaxDeviation)
-	if err != nil || leg == nil || 2*all.near <= all.priced {
+	if err != nil || leg == nil || !isMajority(all.near, all.priced) {
 		return ""
 	}
 	entries := formatEntry(fd.Pair, refs)

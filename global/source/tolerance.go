@@ -13,22 +13,42 @@ func (fd *feed) isTolerant(ppm uint64) bool { return Rule(fd.Rule) == Median && 
 
 // tolerantMedian returns the median if most sources are within the feed's tolerance of it, and then stores the
 // prices of the wide books that it accepted in results. Otherwise it returns zero, and the strict rule decides.
+// A leg has its own feed, so a pair's own tolerance doesn't apply to it.
+//
+// The protection depends on how many sources price both the pair and its leg:
+//
+//   - Two are left to the strict rule, so they must agree within ppm, which limits the error.
+//   - With three or more, one wrong source can't move the price outside the others' range. Two of four can set
+//     the price, if they are within the tolerance.
+//   - With five or more, of which at least three are direct, two wrong sources can't move it outside that range.
 func (fd *feed) tolerantMedian(results []sourceResult, ppm uint64) price.Price {
 	if !fd.isTolerant(ppm) {
 		return price.Price{}
 	}
+
+	// 1. Accept spreads as wide as the tolerance. The price is the midpoint, even if only the bids have fallen.
 	accepted := make([]sourceResult, len(results))
 	for i, s := range results {
 		accepted[i] = withSpreadUpTo(s, fd.Tolerance)
 	}
+
+	// 2. If other prices exist, leave out the sources whose leg rests on one source, or only on reused responses.
 	votes := filter(accepted, func(s sourceResult) bool { return !mayMislead(legOf(s), results, ppm) })
 	all := agreementOf(votes, fd.Tolerance)
+	if all.priced < max(feeds.MinTolerant, fd.Minimum) {
+		return price.Price{}
+	}
+
+	// 3. Clamp the median to the range of two or more direct sources. A leg that lags in a depeg makes all of its
+	// sources wrong together, so they must not lead away from the direct ones.
 	p := all.median
-	// A leg that lags in a depeg makes all of its sources wrong together, so they can't lead away from the direct ones.
-	if direct := agreementOf(filter(votes, isDirect), 0); direct.priced >= 2 {
+	direct := agreementOf(filter(votes, isDirect), 0)
+	if direct.priced >= 2 {
 		p = price.Min(price.Max(p, direct.lowest), direct.highest)
 	}
-	if all.priced < max(feeds.MinTolerant, fd.Minimum) || 2*countNear(votes, p, fd.Tolerance) <= countVoters(votes, all) {
+
+	// 4. Most voters must be within the tolerance of that price.
+	if !isMajority(countNear(votes, p, fd.Tolerance), countVoters(votes, all)) {
 		return price.Price{}
 	}
 	copy(results, accepted)
@@ -37,6 +57,9 @@ func (fd *feed) tolerantMedian(results []sourceResult, ppm uint64) price.Price {
 
 // isThin reports whether a feed has lost so many sources that tolerantMedian couldn't do without another. A feed
 // whose sources all work isn't thin, because the operator chose that few. Neither is one that has lost them all.
+//
+// A source is lost if it fails or doesn't list the pair. The feed is then thin if at most three sources, a bare
+// majority or min_sources are left, and it may get no price in a crash.
 func (fd *feed) isThin(results []sourceResult, ppm uint64) bool {
 	if !fd.isTolerant(ppm) || !slices.ContainsFunc(results, hasBook) {
 		return false
@@ -62,15 +85,19 @@ func mayMislead(leg *price.Quote, results []sourceResult, ppm uint64) bool {
 }
 
 // isUnsettled reports whether further responses could move the tolerant median of a feed, or of one of its legs, by
-// more than GP_MAXDEVIATION. They can until a majority, including a direct source, agrees closely.
+// more than GP_MAXDEVIATION.
 func (f *fetch) isUnsettled(fd *feed) bool {
-	if q := f.quote(fd); fd.isTolerant(f.MaxDeviation) {
-		listed := filter(q.results, func(s sourceResult) bool { return !isUnlisted(s) })
-		direct := filter(listed, isDirect)
-		if 2*countNear(listed, q.Price, f.MaxDeviation) <= len(listed) ||
-			len(direct) >= 2 && countNear(direct, q.Price, f.MaxDeviation) == 0 {
-			return true
-		}
+	if fd.isTolerant(f.MaxDeviation) && !hasCloseMajority(f.quote(fd), f.MaxDeviation) {
+		return true
 	}
 	return slices.ContainsFunc(fd.routes, func(r route) bool { return r.leg != nil && f.isUnsettled(r.leg) })
+}
+
+// hasCloseMajority reports whether most of the sources that may list a pair agree with its price. If there are
+// enough direct sources to clamp the median, one of them must agree too.
+func hasCloseMajority(q *quote, ppm uint64) bool {
+	listed := filter(q.results, func(s sourceResult) bool { return !isUnlisted(s) })
+	direct := filter(listed, isDirect)
+	mayBeClamped := len(direct) >= 2 && countNear(direct, q.Price, ppm) == 0
+	return isMajority(countNear(listed, q.Price, ppm), len(listed)) && !mayBeClamped
 }

@@ -45,7 +45,8 @@ func openTable(file io.Reader, pair price.Pair) (*input.Table, error) {
 			widest = names
 		}
 		c := matchColumns(columnKeys(names, pair), pair)
-		return c.price != absent && (c.time != absent || c.day != absent)
+		hasTime := c.time != absent || c.day != absent
+		return c.price != absent && hasTime
 	}
 	table, err := input.NewTable(text, isHeader, maxRowBytes)
 	switch {
@@ -82,7 +83,8 @@ func matchColumns(keys []string, pair price.Pair) columns {
 		symbol: indexOfAny(keys, symbolNames),
 	}
 	// pandas writes its index as the first column, either unnamed or, for Yahoo data, named "Price".
-	hasIndex := c.price > 0 && (keys[0] == "" || keys[0] == "price")
+	isIndexName := func(key string) bool { return key == "" || key == "price" }
+	hasIndex := c.price > 0 && isIndexName(keys[0])
 	if hasIndex && c.time == absent && c.day == absent && keys[c.price] == "close" {
 		c.time = 0
 	}

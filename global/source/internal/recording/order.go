@@ -66,12 +66,13 @@ func compareTimes(a, b *row) int { return cmp.Compare(a.unixMicro, b.unixMicro) 
 func (r *recording) parseAmbiguousTimes(ambiguousErr error) (direction, error) {
 	byDay, dayErr := r.parseTimes(input.DayFirst.Time)
 	byMonth, monthErr := r.parseTimes(input.MonthFirst.Time)
+	isMonthUnopposed := dayErr != nil || byDay == byMonth
 	switch {
 	case dayErr != nil && monthErr != nil:
 		return unordered, fmt.Errorf("with the day first, %w; with the month first, %w", dayErr, monthErr)
 	case byDay != unordered && monthErr != nil:
 		return r.parseTimes(input.DayFirst.Time) // the month-first pass overwrote some of the times
-	case byMonth != unordered && (dayErr != nil || byDay == byMonth):
+	case byMonth != unordered && isMonthUnopposed:
 		return byMonth, monthErr
 	default:
 		return unordered, ambiguousErr
@@ -83,7 +84,10 @@ func (r *recording) parseAmbiguousTimes(ambiguousErr error) (direction, error) {
 func (r *recording) rejectMixedPairs() error {
 	for i, b := range r.rows[1:] {
 		a := r.rows[i]
-		if a.unixMicro == b.unixMicro && (isBelowHalf(a, b) || isBelowHalf(b, a)) {
+		if a.unixMicro != b.unixMicro {
+			continue
+		}
+		if isBelowHalf(a, b) || isBelowHalf(b, a) {
 			const format = `prices %s and %s (line %d) have the same time: ` +
 				`if a column identifies the pair, name that column "pair"`
 			return malformedf(b.line, format, b.price, a.price, a.line)

@@ -150,7 +150,8 @@ func (r *recording) resemblesPair(row *row) bool {
 	base, quote := currencies(r.pair)
 	symbol := strings.ReplaceAll(plainName(row.symbol), "xbt", "btc")
 	_, after, hasBase := strings.Cut(symbol, base)
-	return symbol == base || (hasBase && strings.HasPrefix(strings.TrimLeft(after, "xz"), quote))
+	hasBoth := hasBase && strings.HasPrefix(strings.TrimLeft(after, "xz"), quote)
+	return symbol == base || hasBoth
 }
 
 // currencies returns the base and quote of a pair in lower case.
@@ -177,8 +178,9 @@ func (r *recording) dropUntimedRows() error {
 	}
 	isScript := r.timesAreOptional && !slices.ContainsFunc(r.rows, (*row).hasReadableTime)
 	isBelow := len(r.rows)-end <= maxTotals && !slices.ContainsFunc(r.rows[end:], (*row).looksTimed)
+	mayBeTotal := !isScript || r.rows[end].isTotal()
 	switch {
-	case isBelow && (!isScript || r.rows[end].isTotal()):
+	case isBelow && mayBeTotal:
 		r.rows = r.rows[:end]
 		return nil
 	case isScript:
@@ -222,5 +224,8 @@ func beginsWithMonth(text string) bool {
 // than 1970.
 func (r *row) hasReadableTime() bool {
 	t, err := input.Time(r.timeText)
-	return (err == nil && t.Unix() != 0) || errors.Is(err, input.ErrAmbiguous)
+	if err != nil {
+		return errors.Is(err, input.ErrAmbiguous)
+	}
+	return t.Unix() != 0
 }
