@@ -40,59 +40,92 @@ the key signs fast enough for a node.`,
   gossip-price keygen --out node.key --password-file password.txt`,
 		Args: cobra.NoArgs,
 	}
-	out := c.Flags().String("out", "", "write the key to a new `FILE` with mode 0600 instead of printing it")
-	from := c.Flags().String("from", "", "show the address and peer ID of an existing `KEY`, in a file or remote")
-	password := c.Flags().String("password-file", "", "read the keystore's password from the first line of `FILE`")
-	name := c.Flags().String("name", "", "print a member line for the member called `NAME`")
-	host := c.Flags().String("host", "", "with --name, the `HOST[:PORT]` at which other members can reach your node")
-	asJSON := c.Flags().Bool("json", false, "print as JSON")
+	var f keygenFlags
+	c.Flags().StringVar(&f.out, "out", "", "write the key to a new `FILE` with mode 0600 instead of printing it")
+	c.Flags().StringVar(&f.from, "from", "", "show the address and peer ID of an existing `KEY`, in a file or remote")
+	c.Flags().StringVar(&f.passwordFile, "password-file", "",
+		"read the keystore's password from the first line of `FILE`")
+	c.Flags().StringVar(&f.name, "name", "", "print a member line for the member called `NAME`")
+	c.Flags().StringVar(&f.host, "host", "",
+		"with --name, the `HOST[:PORT]` at which other members can reach your node")
+	c.Flags().BoolVar(&f.asJSON, "json", false, "print as JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if isRemoteKey(*out) || isRemoteKey(*from) && *out+*password != "" {
-			return fmt.Errorf("%w: a remote key never leaves its KMS or HSM; create it there, and use --from "+
-				"without --out or --password-file", global.ErrUsage)
-		}
-		// An unset shell variable must not result in a plaintext key.
-		if c.Flags().Changed("password-file") && (*password == "" || *out+*from == "") {
-			return fmt.Errorf("%w: --password-file needs a path, and --out or --from", global.ErrUsage)
-		}
-		if *out != "" && *from != "" && *password == "" {
-			return fmt.Errorf("%w: --from with --out encrypts a key, so it needs --password-file", global.ErrUsage)
-		}
-		if *name+*host != "" && (*name == "" || *out+*from == "") { // never print a private key beside a public line
-			return fmt.Errorf("%w: a member line needs --name, and --out or --from", global.ErrUsage)
-		}
-		key, err := obtainKey(c.Context(), out, from, password)
-		if err != nil {
+		if err := f.check(c.Flags().Changed("password-file")); err != nil {
 			return err
 		}
-		id, err := node.PeerID(key)
-		if err != nil {
-			return err
-		}
-		info := keyInfo{Address: key.Address(), PeerID: id.String()}
-		if *name != "" {
-			if info.MemberLine, err = consortium.MemberLine(*name, key, *host); err != nil {
-				return err
-			}
-		}
-		if *out != "" {
-			if err := signing.SaveKey(c.Context(), key, *out, *password); err != nil {
-				return err
-			}
-		} else if *from == "" {
-			secret := key.Secret()
-			info.PrivateKey = hex.EncodeToString(secret[:])
-		}
-		if *name != "" && *host == "" {
-			fmt.Fprintln(env.Stderr, "Without --host, other members can't connect to your node, which is fine behind NAT.\n"+
-				"To add a host, run keygen again with --from instead of --out.")
-		}
-		if *asJSON {
-			return json.NewEncoder(env.Stdout).Encode(info)
-		}
-		return printKey(env, info)
+		return keygen(c.Context(), env, f)
 	}
 	return c
+}
+
+type keygenFlags struct {
+	out, from, passwordFile string
+	name, host              string
+	asJSON                  bool
+}
+
+// check rejects flags that don't go together. hasPasswordFlag is true even if the flag's value is empty.
+func (f keygenFlags) check(hasPasswordFlag bool) error {
+	needsLocalKey := f.out != "" || f.passwordFile != ""
+	exportsRemoteKey := isRemoteKey(f.from) && needsLocalKey
+	if isRemoteKey(f.out) || exportsRemoteKey {
+		return fmt.Errorf("%w: a remote key never leaves its KMS or HSM; create it there, and use --from "+
+			"without --out or --password-file", global.ErrUsage)
+	}
+
+	// An unset shell variable must not result in a plaintext key.
+	printsPrivateKey := f.out == "" && f.from == ""
+	usesPassword := f.passwordFile != "" && !printsPrivateKey
+	if hasPasswordFlag && !usesPassword {
+		return fmt.Errorf("%w: --password-file needs a path, and --out or --from", global.ErrUsage)
+	}
+
+	copiesKey := f.out != "" && f.from != ""
+	if copiesKey && !usesPassword {
+		return fmt.Errorf("%w: --from with --out encrypts a key, so it needs --password-file", global.ErrUsage)
+	}
+
+	// Never print a private key beside a public line.
+	wantsMemberLine := f.name != "" || f.host != ""
+	canPrintMemberLine := f.name != "" && !printsPrivateKey
+	if wantsMemberLine && !canPrintMemberLine {
+		return fmt.Errorf("%w: a member line needs --name, and --out or --from", global.ErrUsage)
+	}
+	return nil
+}
+
+// keygen opens or generates a key, saves it if the flags say so, and prints its details.
+func keygen(ctx context.Context, env *cli.Env, f keygenFlags) error {
+	key, err := obtainKey(ctx, &f.out, &f.from, &f.passwordFile)
+	if err != nil {
+		return err
+	}
+	id, err := node.PeerID(key)
+	if err != nil {
+		return err
+	}
+	info := keyInfo{Address: key.Address(), PeerID: id.String()}
+	if f.name != "" {
+		if info.MemberLine, err = consortium.MemberLine(f.name, key, f.host); err != nil {
+			return err
+		}
+	}
+	if f.out != "" {
+		if err := signing.SaveKey(ctx, key, f.out, f.passwordFile); err != nil {
+			return err
+		}
+	} else if f.from == "" {
+		secret := key.Secret()
+		info.PrivateKey = hex.EncodeToString(secret[:])
+	}
+	if f.name != "" && f.host == "" {
+		fmt.Fprintln(env.Stderr, "Without --host, other members can't connect to your node, which is fine behind NAT.\n"+
+			"To add a host, run keygen again with --from instead of --out.")
+	}
+	if f.asJSON {
+		return json.NewEncoder(env.Stdout).Encode(info)
+	}
+	return printKey(env, info)
 }
 
 // keyInfo is the output of keygen. signing.LoadKey can read it back in both text and JSON form.
@@ -120,7 +153,8 @@ func obtainKey(ctx context.Context, out, from, password *string) (signing.Key, e
 	if isRemoteKey(*from) {
 		return openNodeKey(ctx, *from)
 	}
-	switch err := parsePathFlags(map[string]*string{"--out": out, "--from": from, "--password-file": password}); {
+	err := parsePathFlags(map[string]*string{"--out": out, "--from": from, "--password-file": password})
+	switch {
 	case err != nil:
 		return signing.Key{}, err
 	case *from == "":
