@@ -35,7 +35,8 @@ func (r *Relay) duePrices(s *status, pair price.Pair, stored contracts.Stored, n
 	stillMoved := r.hasMoved(newest.Price, stored)
 	for _, p := range slices.Backward(prices) {
 		moved := r.hasMoved(p.Price, stored)
-		if !p.RoundTime.After(stored.Round) || moved && !stillMoved {
+		isMoveOver := moved && !stillMoved
+		if !p.RoundTime.After(stored.Round) || isMoveOver {
 			break
 		}
 		corrects := moved || slices.ContainsFunc(missed, func(m cache.Signed) bool { return p.RoundTime.After(m.Round) })

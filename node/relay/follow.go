@@ -137,7 +137,11 @@ func (r *Relay) cacheRows(node string, rows []consensus.Row) error {
 	for _, row := range rows {
 		r.noteUnpushed(row)
 		added, err := r.cache.Add(node, row, time.Now())
-		if added || err == nil && r.cache.Recall(row, time.Now()) { // anyone can still push a superseded row
+		recalled := false
+		if !added && err == nil { // anyone can still push a superseded row
+			recalled = r.cache.Recall(row, time.Now())
+		}
+		if added || recalled {
 			global.Notify(r.wake)
 		}
 		if first == nil {

@@ -35,7 +35,8 @@ func (v *view) time() time.Time { return time.Unix(int64(v.Head.Time), 0) }
 // hidesPrice reports whether the latest block has stored a price from this relay, a pair's first price, or any
 // price before the relay started. Consumers can't see it until the next block.
 func (r *Relay) hidesPrice(v *view) bool {
-	return !r.contract.FirstRelease && r.sender.JustPushed() || r.hiddenIn == v.Head.Hash()
+	hidesOwnPush := !r.contract.FirstRelease && r.sender.JustPushed()
+	return hidesOwnPush || r.hiddenIn == v.Head.Hash()
 }
 
 // poll reads the chain once and sends a transaction if a price is due and it is this relay's turn. It reports
@@ -140,7 +141,9 @@ func (r *Relay) withoutHidden(ctx context.Context, v *view) []contracts.Stored {
 	gotFirst := false
 	for i, stored := range v.stored {
 		hadNone := len(seen) == 0 || seen[i].Price == nil
-		gotFirst = gotFirst || hadNone && stored.Price != nil
+		if hadNone && stored.Price != nil {
+			gotFirst = true
+		}
 	}
 	if !gotFirst || r.contract.FirstRelease {
 		return v.stored

@@ -64,7 +64,8 @@ func (r *Relay) findProblem(s *status, now time.Time) string {
 	var found []string
 	for i, pair := range r.Pairs {
 		prices, everValid := r.cache.Of(pair)
-		isFine := everValid && r.isUpToDate(s, i, now) || r.isHalted(s, i, now)
+		isCurrent := everValid && r.isUpToDate(s, i, now)
+		isFine := isCurrent || r.isHalted(s, i, now)
 		if isFine && !r.isDisputed(s.seen[i], prices) {
 			continue
 		}
@@ -147,7 +148,11 @@ func (r *Relay) isNear(p cache.Price, stored contracts.Stored) bool {
 // isDisputed reports whether the contract has been apart from the nodes for longer than the delivery time. That
 // allows for another relay with a faster node. A restart gets no allowance.
 func (r *Relay) isDisputed(seen seenPrice, prices []cache.Price) bool {
-	return seen.lastApart.Sub(seen.firstApart) > seen.deliveryTime || !seen.agreed && r.isApart(seen.Stored, prices)
+	isApartTooLong := seen.lastApart.Sub(seen.firstApart) > seen.deliveryTime
+	if isApartTooLong {
+		return true
+	}
+	return !seen.agreed && r.isApart(seen.Stored, prices)
 }
 
 // clock returns the time against which ages are measured. Consumers see the chain's clock, so that is used

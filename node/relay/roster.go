@@ -127,7 +127,8 @@ func (s *status) rosterDoubt(own *roster.Roster, now time.Time) string {
 func hasUnknownSigners(contract contracts.Settings, own *roster.Roster, now time.Time) bool {
 	return slices.ContainsFunc(contract.Terms, func(term contracts.Term) bool {
 		matches := func(p roster.Period) bool { return slices.Equal(p.Members, term.Members) }
-		return (term.From.After(now) || term.Equal(contract.At(now))) && !slices.ContainsFunc(own.Periods(), matches)
+		isCurrentOrScheduled := term.From.After(now) || term.Equal(contract.At(now))
+		return isCurrentOrScheduled && !slices.ContainsFunc(own.Periods(), matches)
 	})
 }
 

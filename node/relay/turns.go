@@ -82,7 +82,8 @@ func (r *Relay) trackAbsent(ctx context.Context, v *view) {
 		}
 		nonce, err := r.chain.NonceAt(ctx, common.Address(other), v.Head.Number)
 		r.absent[other] = nonce
-		if err != nil || absent && nonce != before {
+		isBack := absent && nonce != before
+		if err != nil || isBack {
 			delete(r.absent, other)
 		}
 	}

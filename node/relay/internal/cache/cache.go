@@ -114,7 +114,8 @@ func (p *Prices) Add(node string, row consensus.Row, now time.Time) (_ bool, err
 	// A future round doesn't supersede earlier ones. Otherwise one forged row could shut out all valid rows.
 	supersedes := func(cached Price) bool {
 		isFuture := cached.RoundTime.After(now) && cached.RoundTime.After(p.block)
-		return cached.Round() == row.Round() || cached.Round() > row.Round() && !isFuture
+		isNewer := cached.Round() > row.Round() && !isFuture
+		return cached.Round() == row.Round() || isNewer
 	}
 	if slices.ContainsFunc(prices, supersedes) {
 		return false, nil
