@@ -78,12 +78,7 @@
 # read    Each row has three signatures, and times are medians of three runs. The command shares the two cores with
 #         Postgres 15 and an HTTP source of its own version. mirror mostly waits for the database's inserts.
 #
-# This script doesn't run the comparison with OCR2. Release 294d75b and libocr 0a5e2f9 were measured alternately, each
-# as four nodes on loopback with three signatures, 1-second rounds, a 1 ms timer slack and no storage. Each figure is
-# the median of three 12-second runs, after a 6-second warm-up. OCR2 ran in its cheapest form, with all prices in one
-# report and no grace period. With 1,000 pairs, it had 32-byte prices: 16-byte ones cut its CPU from 0.0242 to
-# 0.0201 ms and its traffic from 968 to 500 bytes per price, against gossip-price's 0.0482 ms and 472 bytes.
-# gossip-price ran with a new journal, an API and a proof for each price.
+# This script doesn't run the comparison with OCR2. docs/internals/benchmarks.md gives its method.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh

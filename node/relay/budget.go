@@ -11,7 +11,8 @@ import (
 )
 
 // logBudget logs how many full pushes the daily limit pays for while gas costs GP_RELAYMAXFEE. Both crashes in
-// docs/guides/relay.md used the gas of about 260 full pushes, because with many pairs, most pushes have only some.
+// docs/internals/benchmarks.md used the gas of about 260 full pushes, because with many pairs, most pushes contain
+// only some of them.
 func (r *Relay) logBudget() {
 	const gasPerPush, gasPerSignature, gasPerPrice = 33_300, 4_800, 17_300 // fitted to docs/internals/gas.md
 	quorum := r.snapshot().settings.At(time.Now()).Quorum

@@ -126,6 +126,7 @@ func (r *Relay) compare(s *status, pair price.Pair, seen *seenPrice, now time.Ti
 		}
 		seen.lastApart = now
 	case now.Sub(seen.lastApart) > seen.deliveryTime:
+		// A difference is forgotten only after a whole delivery time of agreement, so one that recurs still counts.
 		seen.agreed = true
 		seen.firstApart, seen.lastApart = time.Time{}, time.Time{}
 	}

@@ -15,6 +15,7 @@ const (
 	// doesn't reveal looks like an outage, so this trades the time to find the one against the cost of the other.
 	guessDivisor = 32
 	// A resumed search doubles up to the limit divided by this at most, which leaves room for replacements.
+	// If a chain's hidden minimum tip is higher than that, every push is slow.
 	resumeDivisor = 3
 )
 
