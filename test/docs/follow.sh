@@ -14,19 +14,23 @@ enter() {
   unshare --mount --net --pid --fork bash -euc 'mount --make-rprivate / && mount -t tmpfs machine /mnt && mkdir /mnt/{new,work,root} &&
     mount -t overlay machine -o lowerdir=/,upperdir=/mnt/new,workdir=/mnt/work /mnt/root' ||
     { say "NOT RUN: mounting an overlay file system is not permitted here" && exit 77; }
+  # The sandbox has no network, so it shares Go's caches, wherever they are.
+  GOCACHE=$(go env GOCACHE) GOMODCACHE=$(go env GOMODCACHE)
+  export GOCACHE GOMODCACHE
   # shellcheck disable=SC2016 # expanded by the inner shell
-  CACHES=$(go env GOCACHE GOMODCACHE) exec unshare --mount --net --pid --fork --kill-child bash -euc '
+  exec unshare --mount --net --pid --fork --kill-child bash -euc '
     mount --make-rprivate /
     mount -t tmpfs machine /mnt
     mkdir /mnt/{new,work,root}
     mount -t overlay machine -o lowerdir=/,upperdir=/mnt/new,workdir=/mnt/work /mnt/root
     cd /mnt/root
-    for shared in dev $CACHES; do mkdir -p "./$shared" && mount --rbind "/$shared" "./$shared"; done
-    mount -t proc proc proc
     mount -t tmpfs tmp tmp
+    for shared in dev "$GOCACHE" "$GOMODCACHE"; do mkdir -p "./$shared" && mount --rbind "/$shared" "./$shared"; done
+    mount -t proc proc proc
     cp -a --no-preserve=ownership "$OLDPWD" tmp/gossip-price # git rejects a repository owned by another user
     ip link set lo up
-    exec chroot . env -i HOME=/root PATH="$PATH" LANG=C.UTF-8 bash /tmp/gossip-price/test/docs/follow.sh inside'
+    exec chroot . env -i HOME=/root PATH="$PATH" LANG=C.UTF-8 GOCACHE="$GOCACHE" GOMODCACHE="$GOMODCACHE" \
+      bash /tmp/gossip-price/test/docs/follow.sh inside'
 }
 
 # prepare writes a code block to /tmp/block: prepare FILE TEXT
