@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -36,6 +37,23 @@ func TestOrgChangeValidatesFlagsAndPrintsSteps(t *testing.T) {
 	} {
 		expect(t, want.code, want.stdout, want.stderr, "", orgChangeArgs(newOrgDir(t), flags)...)
 	}
+}
+
+func TestOrgChangePrintsOnlyWhatApplies(t *testing.T) {
+	t.Parallel()
+	dir := newOrgDir(t)
+	out := expect(t, 0, "GP_SIGNERS is an address list", "", "", orgChangeArgs(dir, "--add a --at 2126-12-24 --plan")...)
+	if strings.Contains(out, "64e38eb") || strings.Contains(out, "first round after") {
+		t.Errorf("want no old release and no second time, got:\n%s", out)
+	}
+	betweenRounds := orgChangeArgs(dir, "--add a --at 2126-12-24T12:01Z --plan")
+	expect(t, 0, "first round after 2126-12-24T12:01:00Z", "", "", betweenRounds...)
+
+	const scriptWithoutRoster = "#!/bin/sh\nGP_DATADIR=data\n"
+	if err := os.WriteFile(filepath.Join(dir, "local.sh"), []byte(scriptWithoutRoster), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, 0, "upgrade…64e38eb", "", "", betweenRounds...)
 }
 
 func TestOrgChangeSplitsListsAtLineBreaks(t *testing.T) {

@@ -134,9 +134,7 @@ func explainChange(options org.ChangeOptions, outcome org.Outcome, now time.Time
 	s := &changeSteps{Outcome: outcome, options: options}
 	s.writeSummary()
 	s.writeCopyStep(now)
-	if s.RestartMachines || s.RestartLocal {
-		s.writeRestartStep()
-	}
+	s.writeRestartSteps()
 	if !options.Cancel {
 		for _, m := range s.Added {
 			s.writeStartStep(m)
@@ -214,6 +212,10 @@ type changeSteps struct {
 func (s *changeSteps) writeSummary() {
 	s.linef("%s: %d members, quorum %d, starting with round %s",
 		s.Name, len(s.Members), s.Quorum, global.RFC3339(s.FirstRound))
+	if !s.options.Cancel && !s.At.Equal(s.FirstRound) {
+		s.linef("That is the first round after %s, the time of the change in the roster and on a contract.",
+			global.RFC3339(s.At))
+	}
 	added := "joins"
 	removed := "leaves"
 	switch {
@@ -258,17 +260,18 @@ func (s *changeSteps) writeCopyStep(now time.Time) {
 	}
 }
 
-func (s *changeSteps) writeRestartStep() {
-	s.stepf("By the same deadline, upgrade any node, relay or 'verify' still on release 64e38eb.")
-	if s.RestartMachines {
-		s.linef("   On machines where GP_SIGNERS is an address list, install the new network.env and restart once.")
-		s.linef("   If that list or the quorum was ever edited, first add the former members and quorums to")
-		s.linef("   roster.txt (see docs/guides/members.md), or valid rows will fail verification.")
-		s.linef("   Then also restart the nodes that run from this directory.")
-	}
-	if s.RestartLocal {
+func (s *changeSteps) writeRestartSteps() {
+	if s.RestartLocal { // only release 64e38eb wrote files that don't follow the roster
+		s.stepf("By the same deadline, upgrade any node, relay or 'verify' still on release 64e38eb.")
 		s.linef("   The nodes in this directory use a fixed member list and need one restart:")
 		s.linef("   run 'docker-compose up -d', or restart each 'sh local.sh'.")
+	}
+	if s.RestartMachines {
+		s.stepf("By the same deadline, on machines where GP_SIGNERS is an address list, install the new")
+		s.linef("   network.env and restart once.")
+		s.linef("   If that list or the quorum was ever edited, first add the former members and quorums to")
+		s.linef("   roster.txt (see docs/guides/members.md), or valid rows will fail verification.")
+		s.linef("   In that case, also restart the nodes that run from this directory.")
 	}
 }
 
