@@ -14,7 +14,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/stdlib"
@@ -54,6 +53,9 @@ type Options struct {
 	PlanOnly  bool // report the statements without applying them
 	// Progress, if not nil, is called periodically during a long statement with the elapsed time.
 	Progress func(statement string, running time.Duration)
+	// OnNote, if not nil, is called with advice about a side effect of the statements, such as on backups. It is
+	// called before they are committed.
+	OnNote func(text string)
 
 	schema []byte // overrides schema.hcl in tests
 }
@@ -112,7 +114,7 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if err := prepare(ctx, tx, config.ConnConfig.RuntimeParams["search_path"]); err != nil {
 		return nil, err
 	}
-	m := migration{tx: tx, progress: o.Progress}
+	m := migration{tx: tx, progress: o.Progress, onNote: o.OnNote}
 	// A plan leaves an existing table alone. It can change a new one, which no other session sees.
 	err = tx.QueryRowContext(ctx, "SELECT $1 AND to_regclass(quote_ident(current_schema()) || '.prices') IS NOT NULL",
 		o.PlanOnly).Scan(&m.dry)
@@ -122,10 +124,11 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if err := m.migrateSchema(ctx, wanted, fills); err != nil {
 		return nil, err
 	}
-	if m.dry && strings.Contains(strings.Join(m.ran, " "), "ADD COLUMN") {
+	if m.dry && m.addsColumns {
 		return append(m.ran, "-- indexes, privileges and conversions can be planned once the new columns exist"), nil
 	}
 	if o.NodeURL != "" {
+		nodes.OnCreate = m.noteNewRole
 		ran, err := nodes.Apply(ctx, tx)
 		if err != nil {
 			return nil, err

@@ -19,10 +19,12 @@ type migration struct {
 	tx       *sql.Tx
 	dry      bool // only record the statements
 	progress func(statement string, running time.Duration)
+	onNote   func(text string)
 	ran      []string
 
-	indexes   []index // those that migrateSchema left to addIndexes
-	converted bool    // a conversion has locked the table
+	indexes     []index // those that migrateSchema left to addIndexes
+	addsColumns bool    // migrateSchema adds a column to an existing table
+	converted   bool    // a conversion has locked the table
 }
 
 // run executes and records a statement.

@@ -98,6 +98,7 @@ func (m *migration) partition(ctx context.Context, requested bool) error {
 	case t.partitionKey != "":
 		return fmt.Errorf("table prices is already partitioned by %s; run migrate without --partition", t.partitionKey)
 	}
+	m.noteDumps()
 	return m.convert(ctx, nil, func(definition, attached []string) conversion {
 		return conversion{
 			before: slices.Concat([]string{
@@ -147,6 +148,13 @@ func (m *migration) maintainPartitions(ctx context.Context, t *pricesTable, repa
 	restrictions, err := m.queryStrings(ctx, partitions.Restrictions("'prices'::regclass"))
 	if err != nil {
 		return fmt.Errorf("read privileges on partitions: %w", err)
+	}
+	toSecure, err := m.queryStrings(ctx, partitions.ToSecure("'prices'::regclass"))
+	if err != nil {
+		return fmt.Errorf("read row-level security of partitions: %w", err)
+	}
+	if len(toSecure) > 0 {
+		m.noteDumps()
 	}
 	if err := m.runAll(ctx, append(restrictions, t.automation(repair)...)...); err != nil {
 		return err

@@ -56,6 +56,7 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 	if err != nil {
 		return err
 	}
+	m.addsColumns = slices.ContainsFunc(changes, addsColumn)
 	changes, err = m.addFilled(ctx, changes, fills)
 	if err != nil {
 		return err
@@ -85,6 +86,15 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 		return err
 	}
 	return m.ensureStoreID(ctx)
+}
+
+// addsColumn reports whether a change adds a column to an existing table.
+func addsColumn(change schema.Change) bool {
+	if table, is := change.(*schema.ModifyTable); is {
+		return slices.ContainsFunc(table.Changes, addsColumn)
+	}
+	_, is := change.(*schema.AddColumn)
+	return is
 }
 
 // ensureStoreID assigns the database a random ID if it has none.

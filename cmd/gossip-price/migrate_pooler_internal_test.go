@@ -58,6 +58,34 @@ func TestMigrateWarnsAboutADottedRoleName(t *testing.T) {
 	t.Setenv("GP_NODEDATABASEURL", strings.Replace(node, "node_", "node.", 1))
 	expect(t, 0, `CREATE ROLE "node.`, "if your pooler uses ROLE.PROJECT logins", "",
 		"migrate", "--database", owner)
+	if _, _, stderr := gp(t, "", "migrate", "--database", owner); strings.Contains(stderr, "ROLE.PROJECT") {
+		t.Errorf("got %q, want no note about a role that already exists", stderr)
+	}
+}
+
+func TestMigrateMentionsBackupsOnlyIfItAffectsDumps(t *testing.T) {
+	t.Parallel()
+	url := postgrestest.Start(t).Database(t)
+	for _, step := range []struct {
+		setup, flags string
+		wantNote     bool
+	}{
+		{"", "", false},
+		{"CREATE VIEW highs AS SELECT max(price) OVER (PARTITION BY pair) FROM prices;", "--decimals 18", false},
+		{"", "--partition --plan", true},
+		{"", "--partition", true},
+		{"", "--partition", false},
+		{"ALTER TABLE prices ENABLE ROW LEVEL SECURITY;", "--plan", true},
+		{"", "", true},
+		{"", "", false},
+		{"ALTER TABLE prices DISABLE ROW LEVEL SECURITY;", "", false},
+	} {
+		copyOut(t, url, step.setup+"COPY (SELECT) TO STDOUT")
+		code, _, stderr := gp(t, "", append([]string{"migrate", "--database", url}, strings.Fields(step.flags)...)...)
+		if code != 0 || strings.Contains(stderr, "check your backups") != step.wantNote {
+			t.Errorf("%+v: got exit code %d and %q", step, code, stderr)
+		}
+	}
 }
 
 // Compose starts no node unless migrate succeeds. Here the build fails because a table has the index's name.

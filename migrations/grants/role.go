@@ -24,6 +24,9 @@ var ErrUnfit = errors.New("unsuitable database role for nodes")
 
 // Role is the database role that nodes log in as.
 type Role struct {
+	// OnCreate, if not nil, is called with the role's name before Apply creates the role.
+	OnCreate func(name string)
+
 	login      *pgx.ConnConfig // the nodes' connection settings
 	verifier   string          // SCRAM verifier of the password; empty for certificate authentication
 	ownerLogin string          // the user in the owner's URL
@@ -123,12 +126,8 @@ func (r *Role) ensureLogin(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("look up role %s: %w", r.name, err)
 	}
-	exists := len(expired) > 0
-	if !exists && r.verifier == "" {
-		return r.run(ctx, "CREATE ROLE "+r.name+" LOGIN")
-	}
-	if !exists {
-		return r.run(ctx, "CREATE ROLE "+r.name+" LOGIN PASSWORD "+hidden)
+	if len(expired) == 0 {
+		return r.create(ctx)
 	}
 	conn, loginErr := pgx.ConnectConfig(ctx, r.login)
 	if loginErr == nil {
@@ -154,6 +153,16 @@ func (r *Role) ensureLogin(ctx context.Context) error {
 		return nil
 	}
 	return r.run(ctx, "ALTER ROLE "+r.name+" PASSWORD "+hidden)
+}
+
+func (r *Role) create(ctx context.Context) error {
+	if r.OnCreate != nil {
+		r.OnCreate(r.user)
+	}
+	if r.verifier == "" {
+		return r.run(ctx, "CREATE ROLE "+r.name+" LOGIN")
+	}
+	return r.run(ctx, "CREATE ROLE "+r.name+" LOGIN PASSWORD "+hidden)
 }
 
 // settingsQuery returns the ALTER ROLE clauses that repair the session defaults of role $1. A compromised

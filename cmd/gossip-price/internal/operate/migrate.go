@@ -6,8 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -71,9 +70,11 @@ security that hides rows, and months without a partition.`,
 			return err
 		}
 		cfg.DatabaseURL = cmp.Or(flagURL, cfg.DatabaseURL)
+		var notes strings.Builder
 		statements, err := migrate(c.Context(), env, migrations.Options{
 			DatabaseURL: cfg.StoreURL(), NodeURL: cfg.NodeDatabaseURL,
 			Decimals: input.Trim(*decimals), Partition: *partition, PlanOnly: *plan,
+			OnNote: func(text string) { fmt.Fprintln(&notes, "note:", text) },
 		})
 		if err != nil {
 			return err
@@ -81,10 +82,7 @@ security that hides rows, and months without a partition.`,
 		if !*plan {
 			defer warnAboutAccess(c.Context(), env, cfg.StoreURL()) // after the SQL, where it will be seen
 		}
-		noteDottedRole(env, statements)
-		if slices.ContainsFunc(statements, affectsDumps.MatchString) {
-			defer fmt.Fprintln(env.Stderr, dumpNote) // after the SQL
-		}
+		defer fmt.Fprint(env.Stderr, notes.String()) // after the SQL
 		redacted := config.RedactURL(cfg.StoreURL())
 		if *asJSON {
 			return json.NewEncoder(env.Stdout).Encode(struct {
@@ -104,24 +102,6 @@ security that hides rows, and months without a partition.`,
 		return nil
 	}
 	return c
-}
-
-// affectsDumps matches the statements that partition the table, or enable row-level security on a partition.
-var affectsDumps = regexp.MustCompile(`PARTITION BY|^LOCK TABLE ONLY .* ENABLE ROW`)
-
-const dumpNote = "note: check your backups. On a partitioned table, pg_dump -t prices dumps no rows. Dump the whole " +
-	"database, as the owner or as a member of pg_read_all_data. With row-level security, that member needs " +
-	"BYPASSRLS, or a policy and --enable-row-security."
-
-var createsDottedRole = regexp.MustCompile(`^CREATE ROLE "[^"]*\.`)
-
-// noteDottedRole warns about a new role whose name may be a connection pooler's ROLE.PROJECT login. If the
-// owner connects directly, migrate can't tell the suffix from the role name.
-func noteDottedRole(env *cli.Env, statements []string) {
-	if slices.ContainsFunc(statements, createsDottedRole.MatchString) {
-		fmt.Fprintln(env.Stderr, "warning: the new role name contains a dot; if your pooler uses ROLE.PROJECT logins, "+
-			"run migrate with only ROLE in GP_NODEDATABASEURL, or with both URLs pointing at the pooler")
-	}
 }
 
 // migrate applies or plans the migration and returns its statements, never nil. It reports long-running
