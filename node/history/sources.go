@@ -19,6 +19,7 @@ type PairSources struct {
 	Answers  []SourceAnswer `json:"answers"`            // in the configured order
 	Recorded bool           `json:"recorded,omitempty"` // the prices are replayed, not live
 	Error    string         `json:"error,omitempty"`    // why the responses gave no price, such as a disagreement
+	Halted   bool           `json:"halted,omitempty"`   // Error is a halt, such as a closed market
 }
 
 // SourceAnswer is one source's response for a pair.
@@ -30,7 +31,10 @@ type SourceAnswer struct {
 	Far    bool         `json:"far,omitempty"`   // beyond GP_MAXDEVIATION from the other sources' median
 	// Deviation is a Far price minus the median, in ppm. It is 0 if every price is Far.
 	Deviation int64 `json:"-"`
-	Failed    bool  `json:"-"` // there is no price, although the source was queried, may list the pair and isn't halted
+	// With an Error, either Failed or Excused is set. A source is excused if it wasn't queried or doesn't list the
+	// pair, or if it or the pair is halted. Nodes up to release fab73d3 send neither field.
+	Failed  bool `json:"failed,omitempty"`
+	Excused bool `json:"excused,omitempty"`
 	// Conversion is set if the source quotes in another currency. Price is then the converted price.
 	Conversion *Conversion `json:"conversion,omitempty"`
 }
@@ -79,7 +83,7 @@ func (p PairSources) Join(separator string) string {
 		}
 		texts = append(texts, text)
 	}
-	if p.Error != "" && p.Error != price.ErrHalted.Error() { // a source has already said that
+	if p.Error != "" && !p.Halted { // a source has already reported the halt
 		texts = append(texts, "so no price: "+p.Error)
 	}
 	return strings.Join(texts, separator)
@@ -179,6 +183,7 @@ func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
 	p := PairSources{Pair: q.Pair, Answers: []SourceAnswer{}, Recorded: q.Recorded}
 	if q.Err != nil {
 		p.Error = q.Err.Error()
+		p.Halted = errors.Is(q.Err, price.ErrHalted)
 	}
 	all := mediansOf(&q)
 	for _, s := range q.Sources {
@@ -186,7 +191,8 @@ func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
 		a := SourceAnswer{Source: s.Source, Price: nilIfZero(s.Price), Ms: s.Took.Milliseconds(), Far: far}
 		if a.Price == nil && s.Err != nil {
 			a.Error = s.Err.Error()
-			a.Failed = !errors.Is(s.Err, price.ErrNotAsked) && !errors.Is(s.Err, price.ErrNoSuchPair) && !isHalted(&q, &s)
+			a.Excused = errors.Is(s.Err, price.ErrNotAsked) || errors.Is(s.Err, price.ErrNoSuchPair) || isHalted(&q, &s)
+			a.Failed = !a.Excused
 		}
 		if c := s.Conversion; c != nil {
 			a.Conversion = &Conversion{c.Pair, nilIfZero(c.Price), c.Leg.Pair, nilIfZero(c.Leg.Price)}

@@ -70,7 +70,7 @@ func TestRoundShowsLatestSourceResponses(t *testing.T) {
 		"": `[{"pair":"BTC-USD","answers":[{"source":"source0","price":"90000","ms":0},{"source":"source1","price":"90001","ms":10},` +
 			`{"source":"source2","price":"90002","ms":20}]},{"pair":"ETH-USD","answers":[{"source":"source0","price":"3000","ms":0,` +
 			`"far":true},{"source":"source1","price":"3100","ms":10,"far":true},{"source":"source2","price":null,"ms":20,` +
-			`"error":"status 503"}]}]`,
+			`"error":"status 503","failed":true}]}]`,
 		"DOGE-USD": "null",
 	} {
 		rounds := h.Rounds(nil, history.Query{Pair: pair}, at(first, time.Second))

@@ -148,6 +148,7 @@ func explain(r *history.Round, network *members.Network, isLatest bool) string {
 	}
 	fmt.Fprintf(&b, "Round %d, %s%s\n", r.Round, input.FormatTime(r.RoundTime.Time), running)
 	writePrices(&b, r, network.Names)
+	classifyReleasedSources(r.Sources)
 	detailed := detailedPairs(r)
 	omitted := 0
 	for i := range r.Attempts {
@@ -178,11 +179,7 @@ func explain(r *history.Round, network *members.Network, isLatest bool) string {
 
 // detailedPairs selects which of many pairs to show in full: those without a price, then those with a failing source.
 func detailedPairs(r *history.Round) []price.Pair {
-	isFailing := func(a history.SourceAnswer) bool {
-		matches := func(err error) bool { return strings.Contains(a.Error, err.Error()) }
-		harmless := []error{price.ErrNoSuchPair, price.ErrNotAsked, price.ErrHalted}
-		return a.Error != "" && !slices.ContainsFunc(harmless, matches)
-	}
+	isFailing := func(a history.SourceAnswer) bool { return a.Failed }
 	pairs := unpriced(r)
 	for _, p := range r.Sources {
 		if slices.ContainsFunc(p.Answers, isFailing) && !slices.Contains(pairs, p.Pair) {
