@@ -15,17 +15,17 @@ import (
 )
 
 var templateFuncs = template.FuncMap{
-	"duration":  formatDuration,
-	"deviation": formatDeviation,
-	"millis":    func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
-	"clock":     input.FormatClock,
-	"stamp":     global.RFC3339,
-	"offset":    formatOffset,
-	"date":      input.FormatTime,
-	"count":     global.Plural,
-	"truncate":  truncate,
-	"parts":     func(text string) []string { return strings.SplitN(text, ": ", 2) },
-	"join":      func(texts []string) string { return strings.Join(texts, "; ") },
+	"duration":    formatDuration,
+	"deviation":   formatDeviation,
+	"millis":      func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
+	"clock":       input.FormatClock,
+	"stamp":       global.RFC3339,
+	"offset":      formatOffset,
+	"date":        input.FormatTime,
+	"count":       global.Plural,
+	"truncate":    truncate,
+	"particulars": particulars,
+	"join":        func(texts []string) string { return strings.Join(texts, "; ") },
 }
 
 // formatDuration formats the absolute value of d in a single unit, rounding down.

@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/node/health"
@@ -30,6 +31,11 @@ type problem struct {
 	health.Check
 	Worst        health.State // of the check and its consequences
 	Consequences []health.Check
+}
+
+// particulars returns what follows the heading in a check's detail.
+func particulars(c health.Check) string {
+	return strings.TrimPrefix(c.Detail[len(c.Heading()):], ": ")
 }
 
 // newChecks groups the checks by their state, and those that aren't ok by their root cause.

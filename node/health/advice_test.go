@@ -145,3 +145,31 @@ func TestAdviceMatchesCause(t *testing.T) {
 		}
 	}
 }
+
+// A source that is down also uses up its requests, and its remaining pairs are then not queried.
+func TestFewerPairsAreAdvisedOnlyIfTheSourceResponds(t *testing.T) {
+	t.Parallel()
+	one, _ := price.Parse("1")
+	refused := price.SourcePrice{Err: errors.New("connection refused")}
+	for name, test := range map[string]struct {
+		other price.SourcePrice
+		want  string
+	}{
+		"down":         {refused, "Check this machine's access to kraken"},
+		"one price":    {price.SourcePrice{Price: one}, "Reduce GP_PAIRS"},
+		"one halt":     {price.SourcePrice{Err: price.ErrHalted}, "Reduce GP_PAIRS"},
+		"one unlisted": {price.SourcePrice{Err: price.ErrNoSuchPair}, "Reduce GP_PAIRS"},
+	} {
+		pairs := []price.Pair{"A-USD", "B-USD", "C-USD"}
+		var quotes []price.Quote
+		for i, response := range []price.SourcePrice{{Err: price.ErrNotAsked}, refused, test.other} {
+			response.Source = "kraken"
+			quotes = append(quotes, price.Quote{Pair: pairs[i], Price: response.Price, Sources: []price.SourcePrice{response}})
+		}
+		s := healthySnapshot()
+		s.Source = health.SourceOf(&s.Policy, s.Now, pairs, quotes, nil)
+		if got := health.Judge("price", s).Remedy; !strings.HasPrefix(got, test.want) || strings.Contains(got, ". ") {
+			t.Errorf("%s: got remedy %q, want one sentence that starts with %q", name, got, test.want)
+		}
+	}
+}

@@ -15,6 +15,7 @@
 package health
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -47,6 +48,20 @@ type Check struct {
 	Meaning string         `json:"meaning,omitempty"` // the impact; empty if the check is ok
 	Remedy  string         `json:"remedy,omitempty"`  // what to do; empty if the check is ok
 	Since   consensus.Time `json:"since"`             // when this state began; null if unchanged since startup
+
+	// Subject identifies what was checked. Only a node's signer check has one: the key's location.
+	Subject string `json:"subject,omitempty"`
+	// Skipped means that doctor could not run the check. State is then OK, because another check reports the obstacle.
+	Skipped bool `json:"skipped,omitempty"`
+	// Background is the end of Detail, if that isn't about the problem. Only doctor sets it.
+	Background string `json:"-"`
+}
+
+// Heading returns the start of Detail, which can stand for all of it where space is short. A detail has the form
+// "heading" or "heading: particulars".
+func (c Check) Heading() string {
+	heading, _, _ := strings.Cut(c.Detail, ": ")
+	return heading
 }
 
 // Snapshot is the node state that the checks evaluate. The node fills it in from memory, without any I/O.
@@ -131,7 +146,7 @@ func SourceOf(
 	missing = slices.DeleteFunc(missing, func(pair price.Pair) bool { return halted[pair] })
 	for i := range quotes {
 		if q := &quotes[i]; len(missing) > 0 && q.Pair == missing[0] && len(q.Sources) > 0 {
-			err = newQuoteError(q, policy.MaxDeviation)
+			err = newQuoteError(q, quotes, policy.MaxDeviation)
 		}
 	}
 	return Source{
@@ -157,12 +172,16 @@ type remediable interface {
 	Remedy() string
 }
 
-func newQuoteError(q *price.Quote, maxDeviation uint64) error {
+// newQuoteError explains why q, one of the quotes of a fetch, has no price.
+func newQuoteError(q *price.Quote, quotes []price.Quote, maxDeviation uint64) error {
 	responses := history.SourcesOf(*q, maxDeviation)
 	var failed, unlisted, remedies []string
 	var noLeg price.Pair
 	skipped := false
 	for _, source := range q.Sources {
+		if errors.Is(source.Err, price.ErrNotAsked) && !errors.Is(source.Err, price.ErrHalted) {
+			source.Err = cmp.Or(outageOf(source.Source, quotes), source.Err) // fewer pairs won't help a source that is down
+		}
 		advice, hasAdvice := errors.AsType[remediable](source.Err)
 		switch {
 		case !source.Price.IsZero(), errors.Is(source.Err, price.ErrHalted):
@@ -207,6 +226,24 @@ func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 			"For a custom source, check exponent and invert first.")
 	}
 	return &quoteError{responses: responses.Join(", "), remedy: strings.Join(remedies, " ")}
+}
+
+// outageOf returns one of a source's errors if every request that it got in a fetch failed, and otherwise nil.
+func outageOf(name string, quotes []price.Quote) (failure error) {
+	for i := range quotes {
+		for _, source := range quotes[i].Sources {
+			if source.Source != name || errors.Is(source.Err, price.ErrNotAsked) {
+				continue
+			}
+			lacksOnlyLeg := source.Conversion != nil && !source.Conversion.Price.IsZero()
+			isExcused := errors.Is(source.Err, price.ErrHalted) || errors.Is(source.Err, price.ErrNoSuchPair)
+			if !source.Price.IsZero() || lacksOnlyLeg || isExcused {
+				return nil
+			}
+			failure = source.Err
+		}
+	}
+	return failure
 }
 
 func checkAccess(sources string) string {

@@ -619,11 +619,12 @@ func TestClockCheckDoesNotCallOnlineMembersOffline(t *testing.T) {
 // The config command prints only the path of the feeds file, which is the same on all nodes.
 func TestRemedyForDifferentSettingsCoversFeedsFile(t *testing.T) {
 	t.Parallel()
-	const pairs, feeds = "GP_PAIRS is A-USD (B-USD on this node)", "GP_SHAREDFEEDS is version 1 (version 2 on this node)"
+	const pairs, feeds = "GP_PAIRS", "GP_SHAREDFEEDS"
 	for _, differs := range [][]string{{pairs}, {feeds}, {pairs, feeds}} {
 		s := healthySnapshot()
 		problem(members.Settings, 0, 1)(&s)
-		s.Network.Problems[0].Text = "beta has different settings: " + strings.Join(differs, "; ")
+		s.Network.Problems[0].Text = "any words, even GP_SHAREDFEEDS"
+		s.Network.Problems[0].Settings = differs
 		got := health.Judge("settings_agree", s)
 		isFeeds := slices.Contains(differs, feeds)
 		if strings.Contains(got.Remedy, "feeds file") != isFeeds || strings.Contains(got.Remedy, "config") == isFeeds {
@@ -637,8 +638,8 @@ func TestHeadingOfDetailCoversAllCulprits(t *testing.T) {
 	t.Parallel()
 	s := healthySnapshot()
 	for _, name := range []string{"alpha", "beta"} {
-		text := name + " has different settings: GP_PAIRS is A-USD (B-USD on this node)"
-		s.Network.Problems = append(s.Network.Problems, members.Problem{Kind: members.Settings, Text: text})
+		p := members.Problem{Kind: members.Settings, Text: name + ": any words", Settings: []string{"GP_PAIRS"}}
+		s.Network.Problems = append(s.Network.Problems, p)
 	}
 	s.Sources = []history.SourceState{
 		{Source: "coinbase", Rounds: 3, Problem: "no price: status 503"},
@@ -648,7 +649,7 @@ func TestHeadingOfDetailCoversAllCulprits(t *testing.T) {
 		"settings_agree": "this node's settings differ from those of several others",
 		"sources":        "2 sources have problems (coinbase, kraken)",
 	} {
-		if got, _, _ := strings.Cut(health.Judge(check, s).Detail, ": "); got != want {
+		if got := health.Judge(check, s).Heading(); got != want {
 			t.Errorf("%s: got heading %q, want %q", check, got, want)
 		}
 	}

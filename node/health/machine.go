@@ -113,6 +113,13 @@ func speedRules() []Rule {
 }
 
 func checkSigner(s *Snapshot) result {
+	v := judgeSigner(s)
+	v.subject = s.Signer.Location
+	return v
+}
+
+// judgeSigner names the location in each detail, because doctor up to release fab73d3 looks for it there.
+func judgeSigner(s *Snapshot) result {
 	signer, latency := &s.Signer, s.Signer.Latency.Round(time.Millisecond)
 	switch stage := s.Policy.Stage().Round(time.Millisecond); {
 	case signer.Location == "":

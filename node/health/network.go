@@ -3,7 +3,6 @@ package health
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -69,10 +68,18 @@ func checkProblems(kinds ...members.Kind) func(*Snapshot) result {
 // the config command prints only its path.
 func checkSettingsAgree(s *Snapshot) result {
 	v := checkProblems(members.Settings)(s)
-	if strings.Count(v.detail, " has different settings") > 1 { // otherwise the heading would blame the first member
+	differingMembers := 0
+	var settings []string
+	for _, p := range s.Network.Problems {
+		if len(p.Settings) > 0 {
+			differingMembers++
+			settings = append(settings, p.Settings...)
+		}
+	}
+	if differingMembers > 1 { // otherwise the heading would blame the first member
 		v.detail = "this node's settings differ from those of several others: " + v.detail
 	}
-	if strings.Contains(v.detail, "GP_SHAREDFEEDS") {
+	if slices.Contains(settings, "GP_SHAREDFEEDS") {
 		return v.withAdvice("The nodes started with different feeds files, so their prices may disagree.",
 			"Have every member accept the latest feeds file and settings with 'org join', and then restart its node.")
 	}

@@ -79,7 +79,7 @@ func (r Rule) runsOn(bootstrap bool) bool {
 // describe converts a result to a Check. Unless the result is ok, it adds the result's advice, falling back
 // to the rule's.
 func (r Rule) describe(v result) Check {
-	c := Check{Name: r.Name, State: v.state, Detail: v.detail}
+	c := Check{Name: r.Name, State: v.state, Detail: v.detail, Subject: v.subject}
 	if v.state != OK {
 		c.Meaning = cmp.Or(v.meaning, r.Meaning)
 		c.Remedy = cmp.Or(v.remedy, r.Remedy)
@@ -90,9 +90,9 @@ func (r Rule) describe(v result) Check {
 // result is the outcome of evaluating a rule once.
 type result struct {
 	state State
-	// detail is a phrase without a final period. The status page uses the part before the first ": " as a
-	// heading.
-	detail string
+	// detail is a phrase without a final period. The part before the first ": " is the Check's Heading.
+	detail  string
+	subject string
 	// meaning and remedy override the rule's general advice, unless they are empty.
 	meaning string
 	remedy  string

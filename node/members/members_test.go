@@ -364,7 +364,11 @@ func TestEachFaultRaisesOneProblemUntilFixed(t *testing.T) {
 			problems := n.Network(n.now, nil).Problems
 			want := regexp.MustCompile(name.Replace(test.want))
 			if len(problems) != 1 || problems[0].Kind != test.kind || !want.MatchString(problems[0].Text) {
-				t.Errorf("problems = %+v, want one of kind %v that matches %s", problems, test.kind, want)
+				t.Fatalf("problems = %+v, want one of kind %v that matches %s", problems, test.kind, want)
+			}
+			wantSettings := regexp.MustCompile(`GP_[A-Z]+`).FindString(test.want)
+			if got := strings.Join(problems[0].Settings, ","); got != wantSettings {
+				t.Errorf("settings = %q, want %q", got, wantSettings)
 			}
 			for range 2 { // the fault is fixed
 				n.beat(nil)

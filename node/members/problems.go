@@ -30,6 +30,8 @@ type Problem struct {
 	Members []signing.Address `json:"members"` // one or two addresses; a foreign peer may not be a member
 	Text    string            `json:"text"`
 	Since   consensus.Time    `json:"since"` // when it was first seen
+	// Settings names the settings in which the member's heartbeat differs, for a problem of that kind.
+	Settings []string `json:"settings,omitempty"`
 }
 
 // Kind classifies a Problem. Kinds lists all values.
@@ -250,10 +252,11 @@ func (m *Members) lastingProblems(now time.Time, found findings) []Problem {
 			members = append(members, key.other)
 		}
 		problems = append(problems, Problem{
-			Kind:    key.kind,
-			Members: members,
-			Text:    text,
-			Since:   consensus.Time{Time: since},
+			Kind:     key.kind,
+			Members:  members,
+			Text:     text,
+			Since:    consensus.Time{Time: since},
+			Settings: m.settingsBehind(key),
 		})
 	}
 	slices.SortFunc(problems, func(a, b Problem) int {
@@ -264,6 +267,15 @@ func (m *Members) lastingProblems(now time.Time, found findings) []Problem {
 		)
 	})
 	return problems
+}
+
+// settingsBehind returns the names of the settings that a problem is about. A foreign peer has no current heartbeat to
+// compare.
+func (m *Members) settingsBehind(key problemKey) []string {
+	if _, isForeign := m.foreign[key.member]; isForeign || key.kind != Settings {
+		return nil
+	}
+	return m.differingSettings(m.lastHeartbeat(key.member))
 }
 
 // gracePeriod returns how long a problem must last before it is reported.

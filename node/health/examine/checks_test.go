@@ -32,6 +32,9 @@ func TestBootstrapIsProbedWithTemporaryKey(t *testing.T) {
 	checks := run(t, cfg)
 	wantCheck(t, checks["bootstrap"], health.OK, "1 of 1…responded…not tried")
 	wantCheck(t, checks["membership"], health.OK, "not tried")
+	if checks["bootstrap"].Skipped || !checks["membership"].Skipped {
+		t.Errorf("got %+v and %+v, want only the latter skipped", checks["bootstrap"], checks["membership"])
+	}
 
 	otherKey := cfg
 	otherKey.NetworkKey = make([]byte, 32)

@@ -136,7 +136,7 @@ func queryRunningNode(ctx context.Context, cfg config.Config, self signing.Addre
 	var network members.Network
 	err := client.Get(ctx, "/v1/network", nil, &network)
 	// While the signer is down, its address is unknown, but the node's signer check names its location.
-	namesKey := func(c health.Check) bool { return c.Name == "signer" && strings.Contains(c.Detail, cfg.RemoteKey) }
+	namesKey := func(c health.Check) bool { return isSignerAt(c, cfg.RemoteKey) }
 	signerDown := cfg.RemoteKey != "" && self == signing.Address{}
 	own := err == nil && network.Self == self || signerDown && slices.ContainsFunc(response.Checks, namesKey)
 	if cfg.Bootstrap {
@@ -147,6 +147,17 @@ func queryRunningNode(ctx context.Context, cfg config.Config, self signing.Addre
 		return nil
 	}
 	return response.Checks
+}
+
+// isSignerAt reports whether c is the signer check of a node whose key is at location.
+func isSignerAt(c health.Check, location string) bool {
+	if c.Name != "signer" {
+		return false
+	}
+	if c.Subject == "" {
+		return releasedDetailNames(c.Detail, location)
+	}
+	return c.Subject == location
 }
 
 func (e *examination) checkSettings(context.Context) []health.Check {
@@ -217,7 +228,7 @@ func (e *examination) checkRunningNode(found []health.Check) []health.Check {
 	for _, c := range slices.Concat(health.GroupByCause(e.running)...) {
 		isKnown := slices.ContainsFunc(found, func(f health.Check) bool { return f.Name == c.Name && f.State != health.OK })
 		if isKnown { // a source's errors can fill the screen
-			c.Detail, _, _ = strings.Cut(c.Detail, ": ")
+			c.Detail = c.Heading()
 		}
 		if c.State == health.Failing {
 			failing = append(failing, c.Name+": "+c.Detail)
@@ -236,11 +247,15 @@ func (e *examination) checkRunningNode(found []health.Check) []health.Check {
 	return passed("node", "the node is running and ready")
 }
 
-// NotTried is the prefix of the detail of a check that could not be run. Such a check has the state
-// health.OK, because another check reports the obstacle.
+// NotTried is the prefix of the detail of a check that could not be run. To recognize such a check, use
+// [health.Check.Skipped].
 const NotTried = "not tried: "
 
-func notTried(name, reason string) []health.Check { return passed(name, NotTried+"%s", reason) }
+func notTried(name, reason string) []health.Check {
+	check := health.New(name, health.OK, NotTried+reason)
+	check.Skipped = true
+	return []health.Check{check}
+}
 
 // passed, warned and failed return a single check as a slice, which is what a step returns.
 func passed(name, format string, args ...any) []health.Check {

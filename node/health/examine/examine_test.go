@@ -474,6 +474,10 @@ func TestAdviceExplainsHowToPriceMissingPairs(t *testing.T) {
 	cfg.PriceURL, cfg.Sources = serve(t, exchanges), []string{"coinbase", "kraken", "bitstamp"}
 	cfg.Pairs = []price.Pair{"BTC-USD", "ETH-USD", "LONE-USD", "XYZ-USD"}
 	checks := run(t, cfg)
+	finding := strings.TrimSuffix(checks["price"].Detail, checks["price"].Background)
+	if !strings.Contains(finding, "BTC-USD has no price") || strings.Contains(finding, "ETH-USD") {
+		t.Errorf("got %q before the background, want only the responses for BTC-USD", finding)
+	}
 	for text, parts := range map[string][]string{
 		checks["price"].Detail: {
 			"no price for BTC-USD, XYZ-USD\n", "\nBTC-USD has no price\n  coinbase: pair not listed\n  kraken ",

@@ -42,7 +42,12 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 		check = withAdvice(warned("price", "%s is halted, so its price wasn't checked", quotes[i].Pair),
 			"A halted pair gets no price, and raises no alert.", "If the market is open, correct halt_if in GP_FEEDS.")[0]
 	}
-	check.Detail += e.listResponses(quotes, culprit)
+	ofCulprit, ofOthers := e.listResponses(quotes, culprit)
+	if culprit != "" && ofOthers != "" {
+		ofOthers = "\n" + ofOthers // a paragraph of its own
+		check.Background = ofOthers
+	}
+	check.Detail += ofCulprit + ofOthers
 	warnings := e.adviseBounds(quotes)
 	snapshot.Sources = soleSources(quotes)
 	snapshot.Thin = slices.DeleteFunc(slices.Clone(history.WithLegs(quotes)), func(q price.Quote) bool { return !q.Thin })
@@ -56,9 +61,8 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	return append([]health.Check{check, health.Judge("live_prices", snapshot)}, warnings...)
 }
 
-// listResponses returns lines with each source's response for each pair. If a pair is the culprit of a problem, it comes
-// first, and the others follow in a paragraph of their own.
-func (e *examination) listResponses(quotes []price.Quote, culprit price.Pair) string {
+// listResponses returns lines with each source's response for the culprit of a problem, and for the other pairs.
+func (e *examination) listResponses(quotes []price.Quote, culprit price.Pair) (ofCulprit, ofOthers string) {
 	var first, others strings.Builder
 	for _, q := range history.WithLegs(quotes) {
 		list, outcome := &others, "has no price"
@@ -70,10 +74,7 @@ func (e *examination) listResponses(quotes []price.Quote, culprit price.Pair) st
 		}
 		fmt.Fprintf(list, "\n%s %s\n  %s", q.Pair, outcome, history.SourcesOf(q, e.cfg.MaxDeviation).Join("\n  "))
 	}
-	if culprit != "" && others.Len() > 0 {
-		first.WriteByte('\n')
-	}
-	return first.String() + others.String()
+	return first.String(), others.String()
 }
 
 // adviseBounds warns about the pairs and legs that have a single source and no bounds. Only a feeds file can

@@ -76,8 +76,8 @@ func writeChecks(out io.Writer, checks []health.Check, asJSON bool) error {
 	return err
 }
 
-// formatChecks ends with the problems, so that they stay on the screen. If a problem's detail has a second paragraph,
-// that is background, and is listed with the checks that passed.
+// formatChecks ends with the problems, so that they stay on the screen. A problem's background is listed with
+// the checks that passed.
 func formatChecks(checks []health.Check) string {
 	const skipped health.State = "skipped" // display only: in JSON, these checks are ok
 	var b strings.Builder
@@ -88,13 +88,13 @@ func formatChecks(checks []health.Check) string {
 	}
 	counts := map[health.State]int{}
 	for _, c := range checks {
-		if c.State != health.OK {
-			_, background, _ := strings.Cut(c.Detail, "\n\n")
-			writeRow("", c.Name, background)
-		} else if reason, isSkipped := strings.CutPrefix(c.Detail, examine.NotTried); isSkipped {
+		switch {
+		case c.State != health.OK:
+			writeRow("", c.Name, strings.TrimSpace(c.Background))
+		case c.Skipped:
 			c.State = skipped
-			writeRow(skipped, c.Name, reason)
-		} else {
+			writeRow(skipped, c.Name, strings.TrimPrefix(c.Detail, examine.NotTried))
+		default:
 			writeRow(health.OK, c.Name, c.Detail)
 		}
 		counts[c.State]++
@@ -105,8 +105,7 @@ func formatChecks(checks []health.Check) string {
 	}
 	for _, group := range failingLast(groups) {
 		for _, c := range group {
-			finding, _, _ := strings.Cut(c.Detail, "\n\n")
-			writeRow(c.State, c.Name, finding)
+			writeRow(c.State, c.Name, strings.TrimSuffix(c.Detail, c.Background))
 			writeRow("", "", c.Remedy)
 		}
 	}

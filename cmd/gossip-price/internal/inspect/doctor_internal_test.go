@@ -12,9 +12,9 @@ import (
 func TestWriteChecksEndsWithTheProblems(t *testing.T) {
 	t.Parallel()
 	checks := []health.Check{
-		{Name: "price", State: health.Warning, Detail: "no A\n  timeout\n\nB is 2\nC is 3"},
+		{Name: "price", State: health.Warning, Detail: "no A\n  timeout\n\nB is 2\nC is 3", Background: "\n\nB is 2\nC is 3"},
 		{Name: "key", State: health.OK, Detail: "found"},
-		{Name: "bootstrap", State: health.OK, Detail: examine.NotTried + "no key"},
+		{Name: "bootstrap", State: health.OK, Detail: examine.NotTried + "no key", Skipped: true},
 		{Name: "store", State: health.Failing, Detail: "timeout", Meaning: "Generic text.", Remedy: "Start it."},
 	}
 	const want = `         price              B is 2
@@ -47,5 +47,14 @@ func TestStatusListsCausesBeforeConsequences(t *testing.T) {
 	const want = "WARNING sources: FAILING price: FAILING quorum_reached: WARNING speed:"
 	if got := strings.Join(strings.Fields(s.String()), " "); !strings.HasSuffix(got, want) {
 		t.Errorf("got %q, want it to end with %q", got, want)
+	}
+}
+
+func TestDoctorKeepsAnErrorWithABlankLineTogether(t *testing.T) {
+	t.Parallel()
+	out := formatChecks([]health.Check{{Name: "key", State: health.Failing, Detail: "denied\n\nlog in again"}})
+	const want = "failing key denied log in again"
+	if got := strings.Join(strings.Fields(out), " "); !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want it to start with %q", got, want)
 	}
 }
