@@ -71,7 +71,8 @@ func (r Rule) combine(results []sourceResult, minimum int, ppm uint64, objectors
 	return price.Price{}, cmp.Or(err, errDisagree)
 }
 
-// vote gives each result one vote. Sources that count as one can outvote only the other sources of their own leg.
+// vote gives each result one vote. It rejects a price that rests only on one doubtful leg, if a source outside that
+// leg has a price too.
 func (r Rule) vote(results []sourceResult, ppm uint64, objectors []string) (p price.Price, err error) {
 	if r == Median {
 		p, err = medianOf(results, ppm)
@@ -143,7 +144,8 @@ func isTrusted(leg *price.Quote, ppm uint64) bool {
 	return isMedianOfEnough || isConfirmed(sources, leg.Price, ppm)
 }
 
-// isConfirmed reports whether two independent sources agree with p.
+// isConfirmed reports whether two independent sources agree with p. It recurses through isTrusted only once,
+// because a leg's own sources are all direct.
 func isConfirmed(results []sourceResult, p price.Price, ppm uint64) bool {
 	agreeing := filter(results, func(s sourceResult) bool { return s.Price.Within(p, ppm) })
 	return len(Median.independent(agreeing, ppm)) >= 2

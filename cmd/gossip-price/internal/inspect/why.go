@@ -109,7 +109,7 @@ func selectRounds(ctx context.Context, node *api.Client, round string, query url
 	case len(rounds) == 0 && query.Has("id"):
 		return nil, fmt.Errorf("no price with ID prefix %s in the node's recent rounds", query.Get("id"))
 	case len(rounds) == 0:
-		return nil, errors.New("the node has not seen any rounds yet")
+		return nil, errors.New("the node has not seen any rounds yet; if it is a mirror, pass a node's URL instead")
 	case query.Has("id"):
 		return rounds, nil
 	}

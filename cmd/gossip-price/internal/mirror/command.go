@@ -151,8 +151,10 @@ func (f *flags) parse(env *cli.Env, cfg *config.Config) (m *mirror, url string, 
 		return nil, "", errors.New("--signers is required: pass the network's directory or roster file")
 	case f.quorum < 1:
 		return nil, "", fmt.Errorf("--quorum must be at least 1, got %d", f.quorum)
+	case f.network == "":
+		return nil, "", errors.New("--network is required: pass the nodes' GP_NETWORK, or devnet for a devnet")
 	case !config.ValidNetwork(f.network):
-		return nil, "", fmt.Errorf("--network is required, and must be %s", config.NetworkRule)
+		return nil, "", fmt.Errorf("--network must be %s", config.NetworkRule)
 	case url == "":
 		return nil, "", errors.New("--database is required: pass postgres://... or sqlite:FILE")
 	case f.follow && slices.Contains(f.from, "-"):
