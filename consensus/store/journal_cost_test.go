@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -226,6 +227,10 @@ func BenchmarkKeep(b *testing.B) {
 // Peers choose how much is read for their requests. A write that arrives during a long read must not wait for its end.
 func TestLongReadsLetWritesThrough(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, checkLongReads) // a busy machine could exceed the journal's timeout in real time
+}
+
+func checkLongReads(t *testing.T) {
 	w := storetest.FixedNetwork(t, network, 1, 1)
 	j := open(t, filepath.Join(t.TempDir(), "main.db"))
 	report := *w.Certify(t, first, 1).Report
