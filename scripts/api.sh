@@ -8,9 +8,6 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
 . scripts/lib.sh
 
-# trusted_git runs git even if another user owns the checkout, which is the case for root in CI.
-trusted_git() { git -c safe.directory="$PWD" "$@"; }
-
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 apidiff=$(go tool -modfile=scripts/tools/apidiff.mod -n apidiff)
@@ -18,12 +15,9 @@ module=$(go list -m)
 
 # compare fails if the API is incompatible with a release: compare COMMIT
 compare() {
-  local release=$1 changes
-  trusted_git cat-file -e "$release^{commit}" 2>/dev/null ||
-    die "released commit $release is missing from this clone: run git fetch --unshallow"
-  mkdir "$tmp/$release"
-  trusted_git archive "$release" | tar -x -C "$tmp/$release"
-  (cd "$tmp/$release" && "$apidiff" -m -w "$tmp/released.api" "$module")
+  local release=$1 source changes
+  source=$(scripts/checkout.sh "$release")
+  (cd "$source" && "$apidiff" -m -w "$tmp/released.api" "$module")
   changes=$("$apidiff" -m -incompatible "$tmp/released.api" "$tmp/current.api")
   changes=$(grep '^- ' <<<"$changes" | grep -vE "^- (package $module|\.)/(test|docs)/" || true)
   [ -z "$changes" ] || die "exported names were removed or changed since release $release:

@@ -70,11 +70,10 @@ serve() {
 }
 
 build_release() {
+  local source
   [ ! -x "$RELEASED" ] || return 0
-  mkdir "$tmp/source"
-  git -c safe.directory="$ROOT" archive "$RELEASE" | tar -x -C "$tmp/source" ||
-    die "released commit $RELEASE is missing from this clone: run git fetch --unshallow"
-  go build -C "$tmp/source" -o "$RELEASED" ./cmd/gossip-price
+  source=$(scripts/checkout.sh "$RELEASE")
+  go build -C "$source" -o "$RELEASED" ./cmd/gossip-price
 }
 
 # start_servers starts a devnet, its mirror and a release's devnet, and exports the TEST_ variables for the tests.

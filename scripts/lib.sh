@@ -4,6 +4,16 @@
 # Go runs git to stamp the version. That fails for root in a container, because another user owns the checkout.
 export GOFLAGS="${GOFLAGS:+$GOFLAGS }-buildvcs=false"
 
+# RACE holds the go flags for the race detector. It leaves out the arithmetic of some dependencies, and SQLite's
+# translated C code. They work on their own memory, and instrumenting them would take much of the tests' time.
+# shellcheck disable=SC2034 # used by the scripts that source this file
+readonly RACE=(
+  -race
+  -gcflags=modernc.org/{sqlite/lib,libc/...,memory}'=-race=false'
+  -gcflags=crypto/internal/fips140/{mlkem,nistec/...,edwards25519/...}'=-race=false'
+  -gcflags={github.com/decred/dcrd/dcrec/secp256k1/v4,golang.org/x/crypto/scrypt}'=-race=false'
+)
+
 # say prints a progress message to stderr, which keeps stdout free for results.
 say() { printf '%s: %s\n' "$(basename "$0")" "$*" >&2; }
 
@@ -21,13 +31,21 @@ skipped() {
 
 have() { command -v "$1" >/dev/null 2>&1; }
 
+# trusted_git runs git even if another user owns the checkout, which is the case for root in CI.
+trusted_git() { git -c safe.directory='*' "$@"; }
+
 # can_install reports whether the script can install missing packages, which needs root and apt.
 can_install() { [ "$(id -u)" = 0 ] && have apt-get; }
 
+# apt_get lets the steps of .ci/run take turns, because apt-get fails while another one updates the lists.
+apt_get() { flock --close --wait 1800 /var/lib/apt apt-get -qq "$@" >&2; }
+
+apt_update() { apt_get update || say "apt-get update failed; using the existing package lists"; }
+
 apt_install() {
   say "installing $*"
-  apt-get update -qq >&2 || say "apt-get update failed; using the existing package lists"
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends -o DPkg::Lock::Timeout=300 "$@" >&2
+  apt_update
+  DEBIAN_FRONTEND=noninteractive apt_get install -y --no-install-recommends -o DPkg::Lock::Timeout=300 "$@"
 }
 
 # need installs the packages if a command is missing, or fails if it can't: need COMMAND PACKAGE...
@@ -81,8 +99,8 @@ need_monitoring() {
   PATH=$PATH:$tmp/usr/bin
   if ! { have prometheus && have promtool && have prometheus-alertmanager && have amtool; }; then
     can_install || die "Prometheus or Alertmanager is missing; on Debian: apt-get install prometheus prometheus-alertmanager"
-    apt-get update -qq >&2 || say "apt-get update failed; using the existing package lists"
-    (cd "$tmp" && apt-get download -qq -o APT::Sandbox::User=root prometheus prometheus-alertmanager >&2)
+    apt_update
+    (cd "$tmp" && apt_get download -o APT::Sandbox::User=root prometheus prometheus-alertmanager)
     find "$tmp" -maxdepth 1 -name '*.deb' -exec dpkg-deb -x {} "$tmp" ';'
     [ -e "$templates/default.tmpl" ] || install -D -m 644 -t "$templates" "$tmp$templates"/*.tmpl
   fi
@@ -91,7 +109,7 @@ need_monitoring() {
 
 # slow_packages prints the packages that have tests with the build tag slow, except those with their own script.
 slow_packages() {
-  grep -rlE --include='*_test.go' '^//go:build.* slow\b' . | xargs dirname | sort -u |
+  grep -rlE --include='*_test.go' '^//go:build.* slow\b|skip\.UnlessSlow' . | xargs dirname | sort -u |
     grep -vE '^\./test/(faults|chaos|outages|load|crises|age)$|/inspect$' | xargs go list -tags slow
 }
 

@@ -82,7 +82,7 @@ func New(t testing.TB, n, quorum int, build ...string) *Cluster {
 func Build(t testing.TB, build ...string) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "gossip-price")
-	arguments := slices.Concat([]string{"build", "-o", program}, build, []string{"../../cmd/gossip-price"})
+	arguments := slices.Concat([]string{"build", "-ldflags=-w", "-o", program}, build, []string{"../../cmd/gossip-price"})
 	if out, err := exec.CommandContext(t.Context(), "go", arguments...).CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
@@ -91,12 +91,8 @@ func Build(t testing.TB, build ...string) string {
 
 // ReleaseScript returns a shell script that builds the program of a commit as $1. Run it in the module's root.
 func ReleaseScript(commit string) string {
-	// safe.directory: in a container, root works in the checkout of another user.
-	return `mkdir "$1.source"
-git -c safe.directory='*' archive -o "$1.tar" ` + commit + ` || { echo "in a shallow clone, run: git fetch --unshallow"; exit 1; }
-cd "$1.source"
-tar -xf "$1.tar"
-go build -buildvcs=false -o "$1" ./cmd/gossip-price`
+	return `source=$(scripts/checkout.sh ` + commit + `)
+go build -C "$source" -buildvcs=false -ldflags=-w -o "$1" ./cmd/gossip-price`
 }
 
 // NewDirect creates a network with only a bootstrap node, and does not start it. The caller must set
