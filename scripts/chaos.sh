@@ -10,4 +10,5 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 need gcc gcc libc6-dev # the nodes are built with the race detector
 need_postgres
-table go test -tags slow -count 1 -timeout 24h -v ./test/chaos -args -- -minutes "${1:-3}" -seed "${2:-1}"
+GOFLAGS+=" ${RACE[*]}"
+table go test -vet=off -tags slow -count 1 -timeout 24h -v ./test/chaos -args -- -minutes "${1:-3}" -seed "${2:-1}"

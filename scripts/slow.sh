@@ -17,13 +17,13 @@ need_nginx() {
   PATH=$PATH:/usr/sbin:$dir/usr/sbin
   have nginx && return
   can_install || die "nginx is missing; on Debian: apt-get install nginx"
-  apt-get update -qq >&2 || say "apt-get update failed; using the existing package lists"
+  apt_update
   mkdir -p "$dir"
-  (cd "$dir" && apt-get download -qq -o APT::Sandbox::User=root nginx >&2 && dpkg-deb -x nginx_*.deb .)
+  (cd "$dir" && apt_get download -o APT::Sandbox::User=root nginx && dpkg-deb -x nginx_*.deb .)
 }
 
 main() {
-  local packages
+  local packages race=("${RACE[@]}")
   need gcc gcc libc6-dev # the race detector needs cgo
   need curl curl
   need jq jq
@@ -45,8 +45,10 @@ main() {
     mapfile -t packages < <(slow_packages)
     set -- "${packages[@]}"
   fi
+  [ "$1" != -race=false ] || race=(-race=false) # share the build cache with a plain build
   # -count 1 disables the test cache. Some tests build the program themselves, so the cache misses changes to it.
-  go test -race -tags slow -count 1 -timeout 40m "$@"
+  # scripts/lint.sh runs vet.
+  go test "${race[@]}" -vet=off -tags slow -count 1 -timeout 40m "$@"
 }
 
 main "$@"
