@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/members"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // A hash picks the writer, so one member may write many windows in a row. The others must still see the rows.
@@ -31,6 +32,7 @@ func TestNodesWithoutWriteTurnSeeStoredRows(t *testing.T) { //nolint:paralleltes
 // A pair that is signed in a later attempt makes its round incomplete in the database again. The round's first
 // price was stored long before, and must not count as overdue.
 func TestLatePairRaisesNoBacklogAlert(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	const rounds = 3
 	simulate(t, 4, func(_ *testing.T, s network) {
 		s.Settings.FetchPriceInterval = 10 * time.Minute
@@ -50,6 +52,7 @@ func TestLatePairRaisesNoBacklogAlert(t *testing.T) { //nolint:paralleltest // s
 // The first row is tampered with after its writer has seen it, so the writer still claims that it is stored. Every
 // other node finds the invalid row in its own turn, and must then warn.
 func TestBacklogWarnsOfInvalidRowDespiteWritersClaim(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.StartAll()
 		pass(70 * time.Second) // the first row is stored, and no other node has read it yet

@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // A node whose disk hangs attests nothing, announces nothing and is not ready. Once the disk responds, the node
 // announces each certificate once.
 func TestNodeStopsAttestingWhileDiskHangs(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 4, func(t *testing.T, s network) {
 		stuck := s.Nodes[0]
 		other := s.Nodes[1]

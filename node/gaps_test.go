@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // runAfter stops the network for a pause, which takes no real time, and then runs some nodes for two rounds.
@@ -34,6 +35,7 @@ func wantHistory(t *testing.T, n *simulation.Node, want health.State, when strin
 }
 
 func TestGapIsReportedUntilItIsFilled(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 5, func(t *testing.T, s network) {
 		away := s.Nodes[4]
 		away.UseOwnDatabase()
@@ -67,6 +69,7 @@ func TestGapIsReportedUntilItIsFilled(t *testing.T) { //nolint:paralleltest // s
 
 // With short rounds, the search skips through the journal, and must not skip the absence that follows.
 func TestGapIsFoundAfterAFullJournal(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 2, func(t *testing.T, s network) {
 		s.Settings.FetchPriceInterval, s.Settings.MinimumSignerCount = 30*time.Second, 1
 		away := s.Nodes[1]
@@ -94,6 +97,7 @@ func TestOutageAndNewMemberAreNoGaps(t *testing.T) { //nolint:paralleltest // se
 
 // The rows that a node missed are deleted from the shared database, and later the older ones too.
 func TestPrunedHistoryIsNoGap(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.runAfter(0, s.Nodes)
 		s.runAfter(time.Hour, s.Nodes[:3])

@@ -29,6 +29,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/members"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -373,6 +374,7 @@ func (l *logBuffer) wait(t *testing.T, pattern string) string {
 // Prices continue while a member in a plain list is replaced: stop the old node, change GP_SIGNERS everywhere,
 // then start the new node.
 func TestPricesContinueWhileMemberIsReplaced(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 5, func(t *testing.T, s network) {
 		all := s.Settings.Signers
 		s.Settings.Signers = all[:4]

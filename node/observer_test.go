@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // When a node gives up on a hanging source, the prices that it already has are signed in the same attempt, however
@@ -18,6 +19,9 @@ import (
 func TestRoundsAreSignedDespiteHangingSource(t *testing.T) { //nolint:paralleltest // see simulate
 	for _, interval := range []time.Duration{3 * time.Second, 15 * time.Second, 10 * time.Minute} { //nolint:paralleltest // see simulate
 		t.Run(interval.String(), func(t *testing.T) {
+			if interval > time.Minute {
+				skip.UnlessSlow(t)
+			}
 			simulate(t, 4, func(t *testing.T, s network) {
 				s.Settings.FetchPriceInterval = interval
 				for _, n := range s.Nodes {

@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // ages returns the age of the last round at each step, according to the metrics.
@@ -35,6 +36,7 @@ func ages(t *testing.T, n *simulation.Node) map[string]time.Duration {
 // With a deviation threshold, a row is stored when the price moves and after each GP_HEARTBEAT. Every node treats
 // the rounds in between as healthy, even across restarts.
 func TestQuietRoundsStoreNothingAndStayHealthy(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.Settings.DeviationThreshold = 5_000
 		var seen atomic.Pointer[string]

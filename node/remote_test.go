@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/remotekey"
 	"github.com/gossip-price/gossip-price/test/forge"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // useSigner moves a node's key to a signer that takes 100 ms.
@@ -55,6 +56,7 @@ func TestNetworkWorksWithOnlyRemoteKeys(t *testing.T) { //nolint:paralleltest //
 }
 
 func TestBadSignerHarmsOnlyItsNode(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	for name, c := range map[string]struct {
 		delay  time.Duration
 		denied bool

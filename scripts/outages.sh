@@ -2,7 +2,6 @@
 # Causes outages of real nodes, sources and Postgres, and counts the notifications that Prometheus and
 # Alertmanager send with the configuration in deploy/. Each outage must cause one or two notifications, the
 # first within three minutes (five for an outlier). A rolling restart must cause none.
-# First, it checks in virtual time that the runbook's first command for each critical alert shows the cause.
 # usage: scripts/outages.sh [MINUTES per outage, default 3]    16 is long enough for every warning to fire
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -11,5 +10,5 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 need_postgres
 need_monitoring
-go test -tags slow -count 1 -timeout 30m ./cmd/gossip-price/internal/inspect >&2
-table go test -tags slow -count 1 -timeout 24h -v ./test/outages -args -- -minutes "${1:-3}"
+# scripts/alerts.sh runs the weekend.
+table go test -tags slow -count 1 -timeout 24h -v -skip '^TestClosedWeekendPagesNobody$' ./test/outages -args -- -minutes "${1:-3}"

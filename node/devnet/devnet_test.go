@@ -31,6 +31,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/message"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // output is what a devnet has written so far.
@@ -175,6 +176,7 @@ func checkRows(t *testing.T, o devnet.Options) {
 
 // After each restart, the roster must require the new quorum and still accept the prices of earlier runs.
 func TestRosterFollowsQuorumAcrossRestarts(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	o, _ := options(t)
 	for _, nodes := range []int{5, 3, 5} {
@@ -369,6 +371,9 @@ func TestInjectedFaultIsNamedAndNeverSigned(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "lying node" && name != "lying primary" {
+				skip.UnlessSlow(t)
+			}
 			t.Parallel()
 			o, out := options(t)
 			o.Nodes, o.Scenario.Faults, o.Scenario.FaultsAfter = 4, test.faults, time.Second

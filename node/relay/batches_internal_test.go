@@ -21,6 +21,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
 	"github.com/gossip-price/gossip-price/test/forge"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -36,6 +37,7 @@ func (r *running) expectAllPairs() {
 
 // Prices that don't fit in one transaction are split across several, and the relay stays ready meanwhile.
 func TestThousandPairsAreSplitIntoBatches(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	const manyPairs = 1000 // the documented limit
 	with(t, newContract, func(w *world) {
@@ -57,6 +59,7 @@ func TestThousandPairsAreSplitIntoBatches(t *testing.T) {
 // Each limit allows only some of the 70 initial prices in one transaction. All prices keep moving, and no pair may
 // starve.
 func TestChainAndRPCLimitsShrinkBatch(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	longerThan := func(bytes int, fault rpcHandler) rpcHandler {
 		return on(sendMethod, func(c *call) rpcResponse {
@@ -137,6 +140,7 @@ func (w *world) transfer(to common.Address, wei *big.Int) {
 // The relay whose turn it is needs several blocks to send all batches. The others must not pay for the same
 // batches meanwhile.
 func TestRelaysPayForEachBatchOnce(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for name, alive := range map[string][]int{"all": {0, 1, 2}, "the first is dead": {1, 2}} {
 		t.Run(name, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/gossip-price/gossip-price/test/forge"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 const ethereumBlock = 12 * time.Second
@@ -56,6 +57,7 @@ func misleadingRPC(random *rand.Rand) rpcHandler {
 // Each push starts in one market, which may be beyond the limit, and must end soon after that changes to an
 // affordable one. Six bids take 12 blocks, and the price is readable in the next. This needs eth_feeHistory.
 func TestAffordablePriceIsMinedWithinSixBids(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for seed := range uint64(16) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -129,6 +131,7 @@ func (m *feeMarket) expectFirstPushCost(r *running, most int64) {
 
 // On a cheap chain, one push at the default limit would cost as much as thousands of others.
 func TestOutageDoesNotDriveBidsToTheLimit(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		rpc     rpcHandler
@@ -191,6 +194,7 @@ func TestRaisedTipDoesNotOutlastTheSpike(t *testing.T) {
 }
 
 func TestPricesArriveOnAChainThatMakesBlocksOnDemand(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		relays int // all but one are dead
@@ -312,6 +316,7 @@ func (m *feeMarket) suggesting(tip int64) rpcHandler {
 }
 
 func TestOnlyUserFollowsARisingSuggestion(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	withFeeMarket(t, gwei, time.Second, func(m *feeMarket) {
 		m.quiet.Store(true)

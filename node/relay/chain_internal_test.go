@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/ethclient"
+
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // customChain has all methods of go-ethereum's client, but the relay can't assume that it is safe for concurrent
@@ -52,6 +54,7 @@ func TestCustomChainGetsOneCallAtATime(t *testing.T) {
 
 // With one call per pair and one call at a time, a poll takes longer than pollTimeout. It must still finish.
 func TestSlowPollOfCustomChainFinishes(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, firstRelease, func(w *world) {
 		r := w.startWithRPC(slow(800*time.Millisecond), pairs(80), func(o *Options) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // termLength exceeds both the contract's maxAge and the time that countLost takes.
@@ -73,6 +74,7 @@ func (w *world) accepts(row consensus.Row) bool {
 // A step is written as the network's term, a slash, and the contract's term. In each step, every possible quorum
 // signs a price.
 func TestFirstReleaseChangeOrderDecidesLostPrices(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		steps string
@@ -115,6 +117,7 @@ func TestFirstReleaseChangeOrderDecidesLostPrices(t *testing.T) {
 
 // A scheduled change loses no price, even if it is mined after the relay's last poll.
 func TestScheduledChangeLosesNoPrice(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		before, after string

@@ -22,6 +22,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/crises"
 	"github.com/gossip-price/gossip-price/test/forge"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 const (
@@ -46,6 +47,7 @@ type moment struct {
 // Four nodes with the onchain preset read seven scattered exchanges. Two relays with the guide's limits push their
 // prices while the base fee rises twentyfold, and one relay is killed at the bottom of the crash.
 func TestCrashReachesConsumersInTime(t *testing.T) { //nolint:paralleltest // simulation.Run changes GOMAXPROCS
+	skip.UnlessSlow(t)
 	t.Log("\n| Block time | Moves | On time | Median delay | 95th percentile | Longest | Transactions | Reverted | Cost |" +
 		"\n|---|---|---|---|---|---|---|---|---|")
 	for _, blockTime := range []time.Duration{ethereumBlock, 2 * time.Second} {

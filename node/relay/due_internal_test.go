@@ -3,6 +3,8 @@ package relay
 import (
 	"testing"
 	"time"
+
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // startWithSparseNodes starts a relay on the hour, for nodes that have a deviation threshold and sign at least hourly.
@@ -40,6 +42,7 @@ func TestLongMaxAgeDoesNotExcuseAnOldPrice(t *testing.T) {
 }
 
 func TestHeartbeatCostsOnePushIfNodesSignEveryRound(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for heartbeat, want := range map[time.Duration]int{time.Hour: 3, 15 * time.Minute: 7} {
 		t.Run(heartbeat.String(), func(t *testing.T) {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // withReceiptFields adds fields to every receipt.
@@ -24,6 +26,7 @@ func withReceiptFields(fields map[string]any) rpcHandler {
 
 // An OP Stack receipt has the operator fee's parameters, but not the fee. The daily limit is 1 ETH.
 func TestSpendingIncludesOperatorFee(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	const (
 		scalar   = "operatorFeeScalar"
@@ -116,6 +119,7 @@ func TestOutOfGasRaisesMargin(t *testing.T) {
 
 // One low estimate doubles the margin to 50%. All later estimates are 200,000 gas, which is enough.
 func TestGasMarginReturnsToInitialValue(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startWithRPC(chargingGasLimit(estimateTimes(70)))
@@ -135,6 +139,7 @@ func TestGasMarginReturnsToInitialValue(t *testing.T) {
 
 // If the margin fell as fast as it rises, every other transaction would run out of gas.
 func TestPersistentlyLowEstimatesRarelyRevert(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startWithRPC(estimateTimes(70))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func TestHaltExcusesAnOldPriceOnlyWhileItIsReported(t *testing.T) {
@@ -31,6 +32,7 @@ func TestHaltExcusesAnOldPriceOnlyWhileItIsReported(t *testing.T) {
 }
 
 func TestHaltDoesNotExcuseALateDeliveryAfterIt(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startReady()

@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // store submits a price to the contract directly, so that no relay receives it from a node.
@@ -48,6 +49,9 @@ func TestForgedPriceFailsReadiness(t *testing.T) {
 		"behind the nodes' rounds": {on(sendMethod, lose), 9 * time.Second, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "alternating with a relay" {
+				skip.UnlessSlow(t)
+			}
 			t.Parallel()
 			with(t, newContract, func(w *world) {
 				r := w.startReady()

@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/forge"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -173,6 +174,7 @@ func TestRelayPushesAgainAfterReorg(t *testing.T) {
 // With short rounds, the newest price is always in the future for a chain whose clock lags. The relay has to push
 // older ones.
 func TestPricesArriveDespiteLaggingChainClock(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for _, lag := range []time.Duration{40 * time.Second, 100 * time.Second} {
 		t.Run(lag.String(), func(t *testing.T) {

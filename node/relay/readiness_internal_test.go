@@ -14,6 +14,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // usualDeliveryTime is the delivery time of a single relay, with one-second blocks and an instant RPC.
@@ -70,6 +71,7 @@ func TestNotReadyAfterRestartWhileBehind(t *testing.T) {
 
 // A price is due at all times, but each one arrives, so the relay must stay ready.
 func TestReadinessDoesNotFlapWhilePricesArrive(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	alreadyKnown := func(message string) rpcHandler {
 		return on(sendMethod, func(c *call) rpcResponse {
@@ -123,6 +125,9 @@ func TestRPCFaultsFailReadinessUntilFixed(t *testing.T) {
 		"HTML with 502":    {respond(http.StatusBadGateway, "<html>Oh</html>"), "502 Bad Gateway with HTML"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "lost" && name != "rate limited" {
+				skip.UnlessSlow(t)
+			}
 			t.Parallel()
 			with(t, newContract, func(w *world) {
 				r := w.startReady()

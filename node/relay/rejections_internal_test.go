@@ -9,6 +9,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // offerFrom passes a node's rows to the relay one by one, whether or not they are valid.
@@ -95,6 +96,7 @@ func TestOutdatedContractIsBlamedOnRejectedRounds(t *testing.T) {
 
 // With GP_DEVIATIONTHRESHOLD, an hour can pass between rounds.
 func TestRareRejectedRoundsFailCheckAtOnce(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startReady()

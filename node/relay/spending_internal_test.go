@@ -19,6 +19,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // feesPaid returns what the first payer has really paid, in ETH.
@@ -68,6 +69,9 @@ func TestSpendingMatchesReceipts(t *testing.T) {
 		"mined but rejected": on(sendMethod, minedButRejected),
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "mined but rejected" {
+				skip.UnlessSlow(t)
+			}
 			t.Parallel()
 			with(t, newContract, func(w *world) {
 				r := w.startReady()

@@ -27,6 +27,7 @@ import (
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -62,12 +63,15 @@ type world struct {
 	lag      atomic.Int64  // how far the chain's clock is behind, as a Duration
 }
 
-// withEachContract runs a test with the current contract and with those of both releases.
+// withEachContract runs a test with the current contract and, under the build tag slow, with those of both releases.
 func withEachContract(t *testing.T, test func(*world)) {
 	t.Helper()
 	files := map[string]string{"new": newContract, "first release": firstRelease, "second release": secondRelease}
 	for name, file := range files {
 		t.Run(name, func(t *testing.T) {
+			if file != newContract {
+				skip.UnlessSlow(t)
+			}
 			t.Parallel()
 			with(t, file, test)
 		})
@@ -117,7 +121,11 @@ func newBackend(t *testing.T, options []chainOption) *backend {
 		rules.BogotaTime = nil // a future fork with different gas costs
 		chain.Genesis.Config = &rules
 	}
-	chain := simulated.NewBackend(alloc, append([]chainOption{currentRules}, options...)...)
+	// The defaults suit a public chain. The tests create hundreds of tiny ones.
+	noCachesOrLogIndex := func(_ *node.Config, chain *ethconfig.Config) {
+		chain.TrieCleanCache, chain.SnapshotCache, chain.LogNoHistory = 0, 0, true
+	}
+	chain := simulated.NewBackend(alloc, append([]chainOption{currentRules, noCachesOrLogIndex}, options...)...)
 	t.Cleanup(func() { _ = chain.Close() })
 	// The simulated client embeds the real one, but doesn't expose its connection.
 	client, _ := reflect.TypeAssert[*ethclient.Client](reflect.ValueOf(chain.Client()).Field(0))

@@ -13,21 +13,28 @@ import (
 	"github.com/gossip-price/gossip-price/test/crises"
 	"github.com/gossip-price/gossip-price/test/message"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func TestPresetSignsEveryRoundOfACrash(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	for seed, f := range append([]fault{
+	for seed, f := range append([]fault{ //nolint:paralleltest // as above
 		{name: "Two sources 90% low", faulty: 2, error: -0.9},
 		{name: "Two sources down", faulty: 2, error: -1},
 	}, faults[:3]...) {
-		s := replay(t, crises.Crash(uint64(seed), 10*time.Minute), onchain, f)
-		if s.rounds != 40 || s.lost != 0 || s.outside != 0 || s.gap >= 30*time.Second || s.off > 0.2 {
-			t.Errorf("%s: got %+v, want 40 signed rounds within the healthy range, under 30 s apart and at most 20%% off", f.name, s)
-		}
+		t.Run(f.name, func(t *testing.T) {
+			if seed > 0 {
+				skip.UnlessSlow(t)
+			}
+			s := replay(t, crises.Crash(uint64(seed), 10*time.Minute), onchain, f)
+			if s.rounds != 40 || s.lost != 0 || s.outside != 0 || s.gap >= 30*time.Second || s.off > 0.2 {
+				t.Errorf("got %+v, want 40 signed rounds within the healthy range, under 30 s apart and at most 20%% off", s)
+			}
+		})
 	}
 }
 
 func TestPresetKeepsPricingWhenNodesSeeDifferentExchanges(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	crash := crises.Crash(2, 10*time.Minute)
 	for _, f := range nodeFaults {
 		if s := replay(t, crash, onchain, f.fault); s.lostPercent() > f.maxLostPercent || s.gap > maxGap || s.outside > 0 {

@@ -1,6 +1,7 @@
 package docs_test
 
 import (
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -61,6 +62,34 @@ func TestWorkflowRunsAllSteps(t *testing.T) {
 	if slices.Sort(steps); len(steps) == 0 || !slices.Equal(got, steps) {
 		t.Errorf("the workflow runs the steps %v, want %v", got, steps)
 	}
+}
+
+// A test that leaves the quick suite only to save time must still run for every commit.
+func TestUsualStepsRunTheLongTests(t *testing.T) {
+	t.Parallel()
+	steps := regexp.MustCompile(`(?m)^(readonly CONCURRENT|step_upgrade|step_scenarios).*`)
+	commands := strings.Join(steps.FindAllString(read(t, ".ci/run"), -1), "\n")
+	patterns := regexp.MustCompile(`\./[\w/.]+`).FindAllString(commands, -1)
+	covered := testFiles(t, patterns...)
+	call := regexp.MustCompile(`\tskip\.UnlessSlow\(`)
+	for _, file := range testFiles(t, "./...") {
+		if call.MatchString(read(t, file)) && !slices.Contains(covered, file) {
+			t.Errorf("%s has a long test that no usual step runs: add its package to step_scenarios in .ci/run", file)
+		}
+	}
+}
+
+// testFiles lists the test files of some packages, relative to the module's directory.
+func testFiles(t *testing.T, patterns ...string) []string {
+	t.Helper()
+	const format = `-f={{range .TestGoFiles}}{{$.ImportPath}}/{{.}} {{end}}{{range .XTestGoFiles}}{{$.ImportPath}}/{{.}} {{end}}`
+	list := exec.CommandContext(t.Context(), "go", append([]string{"list", "-find", "-buildvcs=false", format}, patterns...)...)
+	list.Dir = root
+	out, err := list.Output()
+	if err != nil {
+		t.Fatalf("go list %s: %v", patterns, err)
+	}
+	return strings.Fields(strings.ReplaceAll(string(out), module, ""))
 }
 
 // The unit that 'org join' writes must be sandboxed like the one in deploy.

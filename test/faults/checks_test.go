@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/members"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func checkOf(member *simulation.Node, name string) health.Check {
@@ -73,6 +74,7 @@ func newQuotes(n *simulation.Network) *quotes {
 }
 
 func TestSafetyMarginTracksMemberFaults(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		self, third, fourth := n.Nodes[0], n.Nodes[2].Signer().Short(), n.Nodes[3].Signer().Short()
@@ -150,6 +152,7 @@ func TestSafetyMarginTracksMemberFaults(t *testing.T) { //nolint:paralleltest //
 
 // Enough members agree, but one of the three never signs.
 func TestMissingSignatureIsNamed(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Nodes[2].Behaviour, n.Nodes[3].Behaviour = simulation.Silent, simulation.Dead
@@ -160,6 +163,7 @@ func TestMissingSignatureIsNamed(t *testing.T) { //nolint:paralleltest // see si
 }
 
 func TestDuplicateKeyWarnsUntilOneNodeStops(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	for _, delay := range []time.Duration{0, 7 * time.Second} { //nolint:paralleltest // as above
 		t.Run(delay.String(), func(t *testing.T) {
 			simulation.Run(t, 4, func(n *simulation.Network) {
@@ -192,6 +196,7 @@ func TestDuplicateKeyWarnsUntilOneNodeStops(t *testing.T) { //nolint:paralleltes
 
 // A node that signed its heartbeat while it had no peers must not appear to have a slow clock when one connects.
 func TestLateConnectionShowsNoClockOffset(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Links.Near()
 		first := n.Nodes[0]
@@ -220,6 +225,7 @@ func TestLateConnectionShowsNoClockOffset(t *testing.T) { //nolint:paralleltest 
 
 // Each of these setups works, so no check may warn.
 func TestWorkingTopologiesRaiseNoWarning(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	for name, setup := range map[string]func(*simulation.Network){ //nolint:paralleltest // as above
 		"two members behind NAT": func(n *simulation.Network) {
 			n.Links.Cut(func(from, to int) bool { return from >= 2 && to >= 2 })
@@ -250,6 +256,7 @@ func TestWorkingTopologiesRaiseNoWarning(t *testing.T) { //nolint:paralleltest /
 
 // A member whose clock is two seconds behind starts each round after it was signed, but could replace another.
 func TestLaggingMemberCountsTowardMargin(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Nodes[3].Ahead.Store(int64(-2 * time.Second))
@@ -262,6 +269,7 @@ func TestLaggingMemberCountsTowardMargin(t *testing.T) { //nolint:paralleltest /
 // In a quiet market, a restarted node sees no quorum until the next round. The check allows for that once, but
 // further restarts must not extend the allowance.
 func TestRepeatedRestartsDoNotHideLostQuorum(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = 2*time.Minute, 5_000
@@ -303,6 +311,7 @@ func TestAbsentMemberIsNamed(t *testing.T) { //nolint:paralleltest // see simula
 // A node gets a grace period after it starts. If its clock was ahead at the time, that period must not last until the
 // recorded start time.
 func TestStartWithFastClockDoesNotHideLostQuorum(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Settings.DeviationThreshold = 5_000
@@ -359,6 +368,7 @@ func TestTieBlamesNobody(t *testing.T) { //nolint:paralleltest // see simulation
 }
 
 func TestParticipationCountsRoundsWithoutAPrice(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.StartAll()
@@ -374,6 +384,7 @@ func TestParticipationCountsRoundsWithoutAPrice(t *testing.T) { //nolint:paralle
 
 // An overloaded node observes a pair only in some rounds.
 func TestOutlierWarnsAboutRarelyObservedPair(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		honest := n.Feed
@@ -391,6 +402,7 @@ func TestOutlierWarnsAboutRarelyObservedPair(t *testing.T) { //nolint:parallelte
 
 // Node 2 restores the quorum. Node 3 follows during the same attempt, too late to observe.
 func TestReturningMemberDoesNotLowerMargin(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Settings.FetchPriceInterval = 3 * time.Minute
@@ -414,6 +426,7 @@ func TestReturningMemberDoesNotLowerMargin(t *testing.T) { //nolint:paralleltest
 
 // The others have found that no price is due, so the restarted node observes alone.
 func TestRestartInQuietRoundBlamesNobody(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = 3*time.Minute, 5_000
@@ -428,6 +441,7 @@ func TestRestartInQuietRoundBlamesNobody(t *testing.T) { //nolint:paralleltest /
 }
 
 func TestOutlierOnSeveralPairsIsReportedForAll(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		q[3][0].Store(3150)
@@ -441,6 +455,7 @@ func TestOutlierOnSeveralPairsIsReportedForAll(t *testing.T) { //nolint:parallel
 
 // Nodes 0 and 1 find that no price is due, so only nodes 2 and 3 observe in a round's later attempts.
 func TestTieInQuietMarketBlamesNobody(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = 2*time.Minute, 5_000
@@ -457,6 +472,7 @@ func TestTieInQuietMarketBlamesNobody(t *testing.T) { //nolint:paralleltest // s
 
 // While node 1 is down, the two faulty nodes outnumber node 0.
 func TestTieClearsEarlierOutlier(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		n.StartAll()

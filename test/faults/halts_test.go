@@ -18,6 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // markets is an API that tells each node whether a market is open, closed or down. The default is open.
@@ -96,6 +97,7 @@ func wantHalted(n *simulation.Network, member *simulation.Node, want bool) {
 }
 
 func TestHaltBlamesNobodyAndHidesNoOtherOutage(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		self := n.Nodes[0]
 		api.set("ACME", "closed", 0, 1, 2, 3)
@@ -145,6 +147,7 @@ func TestHaltOnOneNodeIsAWarning(t *testing.T) { //nolint:paralleltest // see si
 
 // A source gets eight requests per attempt, so twelve pairs take both attempts of a round.
 func TestHaltOfMorePairsThanFitInOneAttempt(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		self := n.Nodes[0]
 		api.setAll(n, "closed")
@@ -166,6 +169,7 @@ func TestHaltOfMorePairsThanFitInOneAttempt(t *testing.T) { //nolint:paralleltes
 
 // The journal and the database must each be enough: the database may be down, and a halt can outlast GP_ARCHIVE.
 func TestRestartDoesNotExtendMaxHalt(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	for name, fromDatabase := range map[string]bool{"journal": false, "database": true} { //nolint:paralleltest // as above
 		t.Run(name, func(t *testing.T) {
 			runWithMarkets(t, func(n *simulation.Network, api *markets) {
@@ -202,6 +206,7 @@ func deleteJournals(n *simulation.Network) {
 
 // A relay that still reads from the former member must not be told forever that the pair is halted.
 func TestMemberThatLeavesDuringAHaltSeesItEnd(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		for _, state := range []string{"closed", "open"} {
 			api.setAll(n, state)

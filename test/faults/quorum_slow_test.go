@@ -16,6 +16,9 @@ import (
 // Under random restarts and partitions, a round must get its price if a quorum of nodes was running and
 // connected from its start to its end.
 func TestNoRoundLostWhileQuorumIsUp(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	if !*fullSize {
+		t.Skip("scripts/simulate.sh runs this test, with -full")
+	}
 	const nodes, quorum = 5, 3
 	for seed, c := range []struct { //nolint:paralleltest // as above
 		name                   string

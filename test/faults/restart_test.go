@@ -6,6 +6,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // These tests restart nodes in the middle of a long round that is already signed, as a rollout does.
@@ -23,6 +24,7 @@ func becomesReady(member *simulation.Node, limit time.Duration) bool {
 }
 
 func TestRestartedNodeIsReadyOnlyIfItGetsPrices(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		member := n.Nodes[3]
 		for _, test := range []struct {
@@ -63,6 +65,7 @@ func TestRestartedNodeIsReadyOnlyIfItGetsPrices(t *testing.T) { //nolint:paralle
 
 // ACME-USD is the only pair that the round still needs, so fetching just that one would prove nothing.
 func TestPairWithoutPriceNeitherBlocksNorExcusesARestart(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		api.set("ACME", "down", 0, 1, 2, 3)
 		n.NextRound()

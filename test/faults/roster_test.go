@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // change describes a roster change. Nodes are identified by their numbers.
@@ -100,6 +101,9 @@ func TestRosterChangeLosesNoRound(t *testing.T) { //nolint:paralleltest // see s
 	for _, c := range changesToTry() { //nolint:paralleltest // as above
 		for name, run := range faults {
 			t.Run(c.name+", "+name, func(t *testing.T) {
+				if name != "one down" {
+					skip.UnlessSlow(t)
+				}
 				simulation.Run(t, 5, func(n *simulation.Network) {
 					c.start(n)
 					first := n.NextRound()

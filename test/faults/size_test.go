@@ -1,23 +1,40 @@
-//go:build !slow
-
 package faults_test
 
-import "time"
+import (
+	"flag"
+	"time"
+)
 
-// These sizes are small enough for every test run. size_slow_test.go has the full ones.
+// The simulations come in two sizes. The small one runs for every commit, and scripts/simulate.sh runs the full one.
+var fullSize = flag.Bool("full", false, "simulate larger networks, more rounds and more seeds")
 
-func sizes() []size              { return []size{{4, 1}} }
-func sharedDatabaseSizes() []int { return []int{4} }
-func seeds() uint64              { return 3 }
-func volatileRounds() int        { return 20 }
+func smallOrFull[T any](small, full T) T {
+	if *fullSize {
+		return full
+	}
+	return small
+}
 
-func volatileIntervals() []time.Duration { return []time.Duration{15 * time.Second} }
+func sizes() []size              { return smallOrFull([]size{{4, 1}}, []size{{4, 12}, {7, 6}, {16, 3}}) }
+func sharedDatabaseSizes() []int { return smallOrFull([]int{4}, []int{4, 16, 64}) }
+func seeds() uint64              { return smallOrFull[uint64](3, 30) }
+func offsets() int               { return smallOrFull(1, 6) }
+func volatileRounds() int        { return smallOrFull(20, 300) }
+func changesToTry() []change     { return smallOrFull([]change{replacement()}, changes()) }
 
-func changesToTry() []change { return []change{replacement()} }
+func volatileIntervals() []time.Duration {
+	return smallOrFull([]time.Duration{15 * time.Second}, []time.Duration{15 * time.Second, time.Minute})
+}
 
-func healthEpisodes() (seeds uint64, episodes int) { return 2, 4 }
+func healthEpisodes() (seeds uint64, episodes int) {
+	return smallOrFull[uint64](2, 8), smallOrFull(4, 8)
+}
 
-func offsets() int { return 1 }
-
-// marginSeeds draws one fault that leaves a margin, and four that must not.
-func marginSeeds() []int { return []int{4, 5, 6, 9, 18} }
+// marginSeeds draws each fault four times. The small size has one fault that leaves a margin, and four that must not.
+func marginSeeds() []int {
+	var all []int
+	for seed := range 4 * len(marginFaults()) {
+		all = append(all, seed)
+	}
+	return smallOrFull([]int{4, 5, 6, 9, 18}, all)
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/crises"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func TestToleratedOutlierIsNamedButCountsTowardTheMargin(t *testing.T) { //nolint:paralleltest // see simulation.Run
@@ -48,6 +49,7 @@ func TestToleratedOutlierIsNamedButCountsTowardTheMargin(t *testing.T) { //nolin
 // The nodes are too far apart on ETH-USD. Those that haven't restarted yet ignore every report that includes it,
 // which must not cost BTC-USD a round.
 func TestRollingRestartAdoptsAQuorumTolerance(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		for i := range n.Nodes {
@@ -84,6 +86,7 @@ func TestRollingRestartAdoptsAQuorumTolerance(t *testing.T) { //nolint:parallelt
 }
 
 func TestMarginReliesOnAToleranceOnlyAmongMembersThatShareIt(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	for _, test := range []struct {
 		percents [4]uint64 // each member's tolerance
 		prices   [4]int64
@@ -111,6 +114,7 @@ func TestMarginReliesOnAToleranceOnlyAmongMembersThatShareIt(t *testing.T) { //n
 
 // The node never sees the other exchanges price the pair, as after a restart.
 func TestSourcesCheckReportsAThinPairUntilItRecovers(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 1, func(n *simulation.Network) {
 		n.Settings.Sources = strings.Fields("kraken bitstamp cryptocom bitfinex binance:USDT")
 		n.Settings.PriceRule, n.Settings.MedianTolerance = source.Median, 350_000

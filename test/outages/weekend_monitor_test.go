@@ -37,7 +37,8 @@ func rerunInVirtualTime(t *testing.T, dir string) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build with faketime: %v\n%s", err, out)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute) // -test.timeout would count virtual time
+	// -test.timeout would count virtual time. The limit is long, because CI gives this test only spare CPU time.
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Hour)
 	defer cancel()
 	run := exec.CommandContext(ctx, binary, "-test.run=^"+t.Name()+"$")
 	run.Env = []string{

@@ -52,7 +52,7 @@ func TestClosedWeekendPagesNobody(t *testing.T) {
 	}
 	t.Parallel()
 	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Fatalf("%v; scripts/outages.sh installs the program", err)
+		t.Fatalf("%v; scripts/alerts.sh installs the program", err)
 	}
 	dir := t.TempDir()
 	copyFile(t, "prometheus/alerts.yml", dir)

@@ -32,6 +32,7 @@ func flagsIn(help string) map[string]string {
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
+		r.slowUnlessNewest(t)
 		pages, err := os.ReadDir(r.path("help"))
 		if err != nil {
 			t.Fatal(err)
@@ -89,6 +90,7 @@ func TestReleasedSettingsKeepTheirValues(t *testing.T) {
 func TestVerifyAcceptsReleasedRowFormats(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
+		r.slowUnlessNewest(t)
 		verify := func(want int, signers, file string) {
 			t.Helper()
 			out, code := run(t, currentProgram(t), r.path("."), nil,
@@ -203,6 +205,7 @@ func (r release) outputs(t *testing.T, program string) map[string]string {
 func TestOutputKeepsReleasedFieldsAndColumns(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
+		r.slowUnlessNewest(t)
 		for name, out := range r.outputs(t, currentProgram(t)) {
 			released := strings.Split(strings.TrimSpace(string(r.read(t, name))), "\n")
 			current := strings.Split(strings.TrimSpace(out), "\n")

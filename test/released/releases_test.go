@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // release is a released commit. What its program wrote is in testdata/COMMIT; see TestRecordRelease.
@@ -50,6 +52,14 @@ func forEachReleaseSince(t *testing.T, commit string, test func(*testing.T, rele
 		}
 	}
 	running.Wait()
+}
+
+// slowUnlessNewest leaves a costly test of an older release to the build tag slow.
+func (r release) slowUnlessNewest(t *testing.T) {
+	t.Helper()
+	if r != releases[len(releases)-1] {
+		skip.UnlessSlow(t)
+	}
 }
 
 // thirdRelease added partitioned tables, consortium directories, keystores, feeds files, "mirror" and "prune".
@@ -170,7 +180,7 @@ func TestMain(m *testing.M) {
 func currentProgram(t *testing.T) string {
 	t.Helper()
 	dependOnSources(t)
-	return build(t, "today", `go build -buildvcs=false -o "$1" ./cmd/gossip-price`)
+	return build(t, "today", `go build -buildvcs=false -ldflags=-w -o "$1" ./cmd/gossip-price`) // -w links faster
 }
 
 // build runs a shell script in the module's directory, once for each name. The script writes a program to $1.

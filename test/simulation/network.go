@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -153,7 +154,8 @@ func listen(number int) multiaddr.Multiaddr {
 // nodes and audits the database. Run changes GOMAXPROCS, so it must not be used in parallel tests.
 func Run(t *testing.T, nodes int, f func(n *Network)) {
 	t.Helper()
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // golang/go#78156: synctest timers under the race detector
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))   // golang/go#78156: synctest timers under the race detector
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the heap is small, so trade memory for speed
 	dir, wall := t.TempDir(), time.Now()
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()

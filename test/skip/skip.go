@@ -1,4 +1,4 @@
-// Package skip reports tests that this machine can't run, so that .ci/run doesn't count them as passed.
+// Package skip skips the tests that take too long for a plain "go test", and those that this machine can't run.
 package skip
 
 import (
@@ -10,7 +10,15 @@ import (
 	"testing"
 )
 
-// Unavailablef skips a test, and adds it to the summary of .ci/run.
+// UnlessSlow gives one test or subtest the build tag slow, so that it can stay in a file with quick ones.
+func UnlessSlow(t testing.TB) {
+	t.Helper()
+	if !isSlow {
+		t.Skip("this test takes long; run it with -tags slow")
+	}
+}
+
+// Unavailablef skips a test, and adds it to the summary of .ci/run, so that it doesn't count as passed.
 func Unavailablef(t testing.TB, format string, args ...any) {
 	t.Helper()
 	reason := strings.Join(strings.Fields(fmt.Sprintf(format, args...)), " ")

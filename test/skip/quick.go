@@ -1,0 +1,6 @@
+//go:build !slow
+
+package skip
+
+// isSlow reports whether the tests were built with the tag slow.
+const isSlow = false
