@@ -30,8 +30,8 @@ func (f *fetch) quote(fd *feed) *quote {
 //
 //   - Two prices agree if they are within ppm, which is GP_MAXDEVIATION.
 //   - A leg is the rate that converts a source's price to the pair's currency. A direct source needs none.
-//   - A leg is trusted if no single wrong source can have set it. It is doubtful if it isn't trusted, or if two of
-//     the pair's direct sources agree.
+//   - A leg is trusted if it has a live price, and no single wrong source can have set it. It is doubtful if it
+//     isn't trusted, or if two of the pair's direct sources agree.
 //   - A result is live unless it is reused from an earlier fetch, because its source has a refresh.
 //   - A wide book has a spread of more than 1%.
 func (f *fetch) newQuote(fd *feed) *quote {

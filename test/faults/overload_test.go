@@ -11,7 +11,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 const (
@@ -67,7 +66,6 @@ func speedCheck(node *simulation.Node) (speed health.Check) {
 // The nodes need two rounds to process all pairs. They must price the pairs in rotation, warn in the speed check, and
 // recover when the load drops.
 func TestOverloadedNodesRotatePairsAndRecover(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		startLargeRounds(n)
 		for i, node := range n.Nodes {
@@ -105,7 +103,6 @@ func TestOverloadedNodesRotatePairsAndRecover(t *testing.T) { //nolint:parallelt
 
 // Rounds that are late for other reasons must not make a node drop pairs, or warn that it is too slow.
 func TestOtherDelaysAreNotTreatedAsOverload(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	const tooSlow = int64(20 * time.Millisecond)
 	for name, inject := range map[string]func(n *simulation.Network){ //nolint:paralleltest // as above
 		"another node is too slow": func(n *simulation.Network) {
@@ -163,7 +160,6 @@ func TestOtherDelaysAreNotTreatedAsOverload(t *testing.T) { //nolint:paralleltes
 
 // A proposer that splits the signatures between two reports must not cost the round.
 func TestBusyNodesSurviveEquivocatingProposer(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 7, func(n *simulation.Network) {
 		n.Nodes[6].Behaviour = simulation.TwoFaced
 		n.QuickSources = true

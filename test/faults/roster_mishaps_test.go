@@ -14,7 +14,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // These tests cover roster changes that go wrong, or happen under unusual conditions.
@@ -24,7 +23,6 @@ func raisedQuorum() change { return changes()[3] }
 // A node that joined today must serve yesterday's prices like the others, although one of their signers has left
 // since.
 func TestNewMemberServesPricesSignedByFormerMember(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		c := replacement()
 		c.start(n)
@@ -86,7 +84,6 @@ func TestRemovedKeyStopsCountingInNextRound(t *testing.T) { //nolint:paralleltes
 // After each restart, a node with an outdated roster doesn't yet know that it is outdated. The audit would find any
 // invalid rows that it writes.
 func TestRestartsWithStaleRosterStoreNoInvalidRows(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		c := raisedQuorum()
 		c.start(n)
@@ -107,7 +104,6 @@ func TestRestartsWithStaleRosterStoreNoInvalidRows(t *testing.T) { //nolint:para
 // The removed member never gets the new roster. It loses all its peers, and must still report the roster as the
 // cause.
 func TestRemovedMemberWithStaleRosterKeepsWarning(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		c := replacement()
 		c.start(n)
@@ -121,7 +117,6 @@ func TestRemovedMemberWithStaleRosterKeepsWarning(t *testing.T) { //nolint:paral
 // A node with a plain signer list works with nodes that have an equivalent roster file. After a change, its roster is
 // outdated until it gets the file.
 func TestSignerListWorksUntilRosterChanges(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		c := raisedQuorum()
 		n.Settings.MinimumSignerCount = c.quorum
@@ -142,7 +137,6 @@ func TestSignerListWorksUntilRosterChanges(t *testing.T) { //nolint:paralleltest
 // All nodes get the new roster after they have signed the round, but before they store it. They must sign it again
 // with the new quorum.
 func TestRosterChangeMidRoundSignsRoundAgain(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		c := raisedQuorum()
 		n.Log = slog.LevelWarn
@@ -166,7 +160,6 @@ func TestRosterChangeMidRoundSignsRoundAgain(t *testing.T) { //nolint:parallelte
 // All nodes get another network's roster while prices are pending, and then restart. Once the correct file is back,
 // those prices must be stored.
 func TestPendingPricesSurviveWrongRosterFile(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.FetchPriceInterval = 3 * time.Second
@@ -193,7 +186,6 @@ func TestPendingPricesSurviveWrongRosterFile(t *testing.T) { //nolint:parallelte
 
 // A malformed file must cause a warning that names the line, and have no other effect.
 func TestMalformedRosterFileOnlyWarns(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		c := change{members: 4, quorum: 3}
 		c.start(n)
