@@ -181,7 +181,7 @@ func (m *randomMarket) changeSources() {
 		}
 		s := sourceState{
 			fault:   oneOf(m.random, "", "", oneOf(m.random, m.faults...)),
-			latency: oneOf[time.Duration](m.random, 50, 50, 50, 300, 800, 1900, 2600, 4900) * time.Millisecond,
+			latency: time.Duration(oneOf(m.random, 50, 50, 50, 300, 800, 1900, 2600, 4900)) * time.Millisecond,
 			bids:    map[price.Pair]float64{"USDT-USD": oneOf(m.random, 1, 1, oneOf(m.random, m.bids...))},
 			spread:  oneOf(m.random, 0, 0, 0, 0, 0, 0.01, 0.03, 0.3),
 		}

@@ -371,10 +371,10 @@ func TestInjectedFaultIsNamedAndNeverSigned(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			if name != "lying node" && name != "lying primary" {
 				skip.UnlessSlow(t)
 			}
-			t.Parallel()
 			o, out := options(t)
 			o.Nodes, o.Scenario.Faults, o.Scenario.FaultsAfter = 4, test.faults, time.Second
 			o.Scenario.Settings = map[string]string{"GP_PRICERULE": test.rule}

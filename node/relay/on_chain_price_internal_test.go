@@ -49,10 +49,10 @@ func TestForgedPriceFailsReadiness(t *testing.T) {
 		"behind the nodes' rounds": {on(sendMethod, lose), 9 * time.Second, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			if name != "alternating with a relay" {
 				skip.UnlessSlow(t)
 			}
-			t.Parallel()
 			with(t, newContract, func(w *world) {
 				r := w.startReady()
 				r.rpc.set(test.rpc)

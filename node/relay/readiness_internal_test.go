@@ -125,10 +125,10 @@ func TestRPCFaultsFailReadinessUntilFixed(t *testing.T) {
 		"HTML with 502":    {respond(http.StatusBadGateway, "<html>Oh</html>"), "502 Bad Gateway with HTML"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			if name != "lost" && name != "rate limited" {
 				skip.UnlessSlow(t)
 			}
-			t.Parallel()
 			with(t, newContract, func(w *world) {
 				r := w.startReady()
 				r.rpc.set(test.handler)

@@ -69,10 +69,10 @@ func TestSpendingMatchesReceipts(t *testing.T) {
 		"mined but rejected": on(sendMethod, minedButRejected),
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			if name != "mined but rejected" {
 				skip.UnlessSlow(t)
 			}
-			t.Parallel()
 			with(t, newContract, func(w *world) {
 				r := w.startReady()
 				r.rpc.set(fault)

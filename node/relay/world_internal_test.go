@@ -69,10 +69,10 @@ func withEachContract(t *testing.T, test func(*world)) {
 	files := map[string]string{"new": newContract, "first release": firstRelease, "second release": secondRelease}
 	for name, file := range files {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			if file != newContract {
 				skip.UnlessSlow(t)
 			}
-			t.Parallel()
 			with(t, file, test)
 		})
 	}
