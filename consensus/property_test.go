@@ -3,6 +3,7 @@ package consensus_test
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -18,30 +19,42 @@ import (
 
 const networkRuns = 400
 
-// FuzzNetwork runs a random network with Byzantine members and checks the guarantees in section 11 of
-// docs/internals/protocol.md.
-func FuzzNetwork(f *testing.F) {
+func TestRandomNetworksKeepGuarantees(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(networkRuns) {
-		f.Add(seed)
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			checkRandomNetwork(t, seed)
+		})
 	}
-	f.Fuzz(func(t *testing.T, seed uint64) {
-		n, rounds := newNetwork(t, seed), 1
-		if n.policy.DeviationThreshold > 0 {
-			rounds = 5
+}
+
+// FuzzNetwork has a single seed, because the fuzzer replays every seed before it tries a new one.
+func FuzzNetwork(f *testing.F) {
+	f.Add(uint64(networkRuns))
+	f.Fuzz(checkRandomNetwork)
+}
+
+// checkRandomNetwork runs a random network with Byzantine members and checks the guarantees in section 11 of
+// docs/internals/protocol.md.
+func checkRandomNetwork(t *testing.T, seed uint64) {
+	t.Helper()
+	n, rounds := newNetwork(t, seed), 1
+	if n.policy.DeviationThreshold > 0 {
+		rounds = 5
+	}
+	for range rounds {
+		for _, pair := range n.policy.Pairs {
+			moves := []uint64{1_000_000, 1_000_300, 1_002_500, 1_007_500, 970_000}
+			n.base[pair] = n.base[pair] / 1e6 * moves[n.random.IntN(len(moves))]
 		}
-		for range rounds {
-			for _, pair := range n.policy.Pairs {
-				moves := []uint64{1_000_000, 1_000_300, 1_002_500, 1_007_500, 970_000}
-				n.base[pair] = n.base[pair] / 1e6 * moves[n.random.IntN(len(moves))]
-			}
-			n.runRound()
-		}
-		n.run(n.now.Add(10 * time.Second))
-		for _, c := range n.certified {
-			n.checkSafety(c.Report)
-		}
-		n.checkForged()
-	})
+		n.runRound()
+	}
+	n.run(n.now.Add(10 * time.Second))
+	for _, c := range n.certified {
+		n.checkSafety(c.Report)
+	}
+	n.checkForged()
 }
 
 // runRound runs one round and checks liveness if the protocol guarantees it under these conditions.

@@ -11,7 +11,7 @@ import (
 
 // Of four members, the first is faulty. It proposes any price, and may omit an honest observation. The expected
 // decisions are rules 4.5 and 4.10 in plain integers. At 1%, they are those of every release up to fab73d3.
-// FuzzNetwork checks that the signed prices lie between honest observations.
+// checkRandomNetwork checks that the signed prices lie between honest observations.
 func TestQuorumToleranceDecidesWhichReportsAreSigned(t *testing.T) {
 	t.Parallel()
 	const runs, quorum, self = 500, 3, 1
