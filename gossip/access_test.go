@@ -18,6 +18,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // disconnected reports whether a and b have no connection. The dialer notices a rejection only a moment later, so
@@ -110,6 +111,7 @@ func TestOnlyPeersWithNetworkKeyConnect(t *testing.T) {
 
 // The library's error for a wrong key is unclear, so the log names the likely cause.
 func TestWrongNetworkKeyIsLogged(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	a := start(t, gossip.HostConfig{NetworkKey: slices.Repeat([]byte{1}, 32)}, gossip.Config{})
 	b := start(t, gossip.HostConfig{NetworkKey: slices.Repeat([]byte{2}, 32)}, a.via())

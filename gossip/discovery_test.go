@@ -6,6 +6,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func TestNodesThatKnowOnlyTheBootstrapFindEachOther(t *testing.T) {
@@ -32,6 +33,7 @@ func TestNodesThatKnowOnlyTheBootstrapFindEachOther(t *testing.T) {
 }
 
 func TestMeshSurvivesBootstrapRestart(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	key := newKey(t)
 	boot := startBootstrap(t, gossip.HostConfig{Key: key}, gossip.Config{})
@@ -51,6 +53,7 @@ func TestMeshSurvivesBootstrapRestart(t *testing.T) {
 }
 
 func TestKnownPeersConnectWithoutBootstrap(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	a := start(t, gossip.HostConfig{}, gossip.Config{})
 	dead := peer.AddrInfo{ID: idOf(t, newKey(t)), Addrs: addrs("/ip4/127.0.0.1/tcp/1")}
@@ -86,6 +89,7 @@ func TestNodesReconnectAfterAllAddressesChange(t *testing.T) {
 
 // Once a peer has announced its own addresses, addresses that others report for it are ignored.
 func TestThirdPartyAddressesAreNotDialed(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	key := newKey(t)
 	a, b := start(t, gossip.HostConfig{}, gossip.Config{}), start(t, gossip.HostConfig{Key: key}, gossip.Config{})

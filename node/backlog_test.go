@@ -16,6 +16,7 @@ import (
 
 // A hash picks the writer, so one member may write many windows in a row. The others must still see the rows.
 func TestNodesWithoutWriteTurnSeeStoredRows(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	const windows = 8
 	simulate(t, 4, func(t *testing.T, s network) {
 		round := s.roundWithOneWriter(windows)

@@ -16,6 +16,7 @@ import (
 // A node whose disk is full attests nothing and is not ready. Once it has space, it announces every certificate
 // that it received.
 func TestNodeStopsAttestingWhileDiskIsFull(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 4, func(t *testing.T, s network) {
 		full, other := s.Nodes[0], s.Nodes[1]
 		dir := full.Folder()

@@ -84,6 +84,7 @@ func TestGapIsFoundAfterAFullJournal(t *testing.T) { //nolint:paralleltest // se
 
 // To a journal, a halt of every pair looks like this outage.
 func TestOutageAndNewMemberAreNoGaps(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.Nodes[2].UseOwnDatabase()
 		s.Nodes[3].UseOwnDatabase()

@@ -13,10 +13,12 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // Log lines, API responses and rows use identical network and round_time values, so they can be joined.
 func TestLogAndRowsShareNetworkAndRoundTime(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	cfg := processConfig(t.TempDir())
 	replay, err := source.NewReplay(source.Recorded(), cfg.Pairs, time.Second, time.Now)

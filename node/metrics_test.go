@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // wantMissed checks how many rounds the given nodes count as missed.
@@ -27,6 +28,7 @@ func (n network) wantMissed(want float64, nodes ...*simulation.Node) {
 
 // Neither a late quorum nor a restart counts as a missed round.
 func TestMissedRoundsMetricCountsRoundsWithoutPrice(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 3, func(_ *testing.T, s network) {
 		scraped, unscraped, restarted := s.Nodes[0], s.Nodes[1], s.Nodes[2]
 		s.StartAll()

@@ -170,6 +170,7 @@ func TestLateQuorumSignsInLaterAttempt(t *testing.T) { //nolint:paralleltest // 
 
 // Nodes with wrong clocks sign nothing until their clocks are corrected. A clock without a battery starts in 1970.
 func TestNodesRejoinOnceTheirClocksAreCorrected(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 5, func(t *testing.T, s network) {
 		s.Nodes[3].Ahead.Store(int64(time.Hour))
 		s.Nodes[4].Ahead.Store(int64(-time.Since(time.Unix(60, 0))))

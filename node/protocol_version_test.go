@@ -18,6 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/forge"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // newerPeer runs a host that poses as a node with a newer protocol version.
@@ -35,6 +36,7 @@ func newerPeer(t *testing.T, key signing.Key) peer.AddrInfo {
 
 // If the only peer is newer, both a node and a bootstrap node report the version as the cause, and not a setting.
 func TestPeerWithNewerProtocolIsReported(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	key := forge.Keys(t, 1)[0]
 	other := newerPeer(t, key)

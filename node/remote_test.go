@@ -140,6 +140,7 @@ func TestBriefSignerFailureCostsNoRound(t *testing.T) { //nolint:paralleltest //
 
 // This is how an operator moves to a KMS. The quorum needs every member, so each round tests the right key.
 func TestMemberIsReplacedByRemoteKey(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.Settings.FetchPriceInterval = 15 * time.Second
 		s.SetPairs(3)

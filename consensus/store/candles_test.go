@@ -12,12 +12,14 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
 // The test queries random ranges while late rows arrive. The candles must match the rows whether the series uses its
 // cache, runs out of its time budget, or falls back to List.
 func TestCandlesMatchRowsForRandomRanges(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	testAnyRange(t, 12)
 }

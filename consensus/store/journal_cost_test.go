@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -226,6 +227,7 @@ func BenchmarkKeep(b *testing.B) {
 
 // Peers choose how much is read for their requests. A write that arrives during a long read must not wait for its end.
 func TestLongReadsLetWritesThrough(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	synctest.Test(t, checkLongReads) // a busy machine could exceed the journal's timeout in real time
 }

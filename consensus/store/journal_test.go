@@ -21,6 +21,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -242,6 +243,7 @@ func TestKeepAcceptsEmptyTerm(t *testing.T) {
 // The test kills a process that has the journal open. Until then no other process can open it, and afterwards no
 // acknowledged certificate is missing.
 func TestJournalSurvivesKilledProcess(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "main.db")
 	for _, killAfter := range []int{101, 192, 283} {

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // startProxy returns the URL of a proxy whose tunnels all end at target.
@@ -37,6 +39,7 @@ func startProxy(t *testing.T, target string, tunnels *atomic.Int32) string {
 }
 
 func TestClientUsesProxyOnlyWithoutDirectRoute(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Setenv("NO_PROXY", "none.invalid")
 	node := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

@@ -258,6 +258,7 @@ func TestRunNamesFirstInvalidOption(t *testing.T) {
 }
 
 func TestPairsKeepTheirOrderAndAreMarkedSynthetic(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	o, out := options(t)
 	o.Pairs = "SOL-USD,ETH-USD,BTC-USD"
@@ -372,7 +373,7 @@ func TestInjectedFaultIsNamedAndNeverSigned(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if name != "lying node" && name != "lying primary" {
+			if name != "lying node" && name != "lying exchange" {
 				skip.UnlessSlow(t)
 			}
 			o, out := options(t)
@@ -393,6 +394,7 @@ func TestInjectedFaultIsNamedAndNeverSigned(t *testing.T) {
 }
 
 func TestLineShowsThatNodesAgreeOnlyWithinTheTolerance(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	o, out := options(t)
 	o.Nodes, o.Scenario.Faults = 4, faults{"node3": {Lie: 50_000}, "node4": {Lie: 50_000}}

@@ -102,6 +102,7 @@ func TestChainAndRPCLimitsShrinkBatch(t *testing.T) {
 
 // The balance or the daily limit covers only some of the prices, and those must still arrive.
 func TestLowFundsShrinkBatch(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for _, wantText := range []string{"fund the relay account", "GP_RELAYMAXSPEND"} {
 		t.Run(wantText, func(t *testing.T) {

@@ -176,6 +176,7 @@ func TestNothingIsSentWhileTipsExceedTheLimit(t *testing.T) {
 
 // Like anvil, the RPC suggests the last transaction's tip.
 func TestRaisedTipDoesNotOutlastTheSpike(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	withFeeMarket(t, gwei, time.Second, func(m *feeMarket) {
 		m.quiet.Store(true)
@@ -247,6 +248,7 @@ func TestPushBeforeARestartBecomesReadableOnAQuietChain(t *testing.T) {
 
 // Without a fee history, only its age shows that a bid from a spike no longer needs outbidding.
 func TestLostBidDoesNotRaiseLaterOnes(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	withFeeMarket(t, gwei, ethereumBlock, func(m *feeMarket) {
 		m.minTip.Store(10 * gwei)
@@ -285,6 +287,7 @@ func TestUnforwardedTransactionIsReplaced(t *testing.T) {
 }
 
 func TestRemedyWorksWhenNoReplacementFits(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	withFeeMarket(t, 30*gwei, ethereumBlock, func(m *feeMarket) {
 		pool, row := new(providerPool), m.row("3000")

@@ -33,6 +33,7 @@ func TestHeartbeatDoesNotWaitForTheNodes(t *testing.T) {
 }
 
 func TestLongMaxAgeDoesNotExcuseAnOldPrice(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startWithSparseNodes()
@@ -64,6 +65,7 @@ func TestHeartbeatCostsOnePushIfNodesSignEveryRound(t *testing.T) {
 
 // The outage lasts for more rounds than the relay keeps proofs for.
 func TestMissedMoveIsSupersededAndNeverPushed(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for usd, outage := range map[string]rpcHandler{"2400": on(sendMethod, reject("no")), "3600": reject("no")} {
 		t.Run(usd, func(t *testing.T) {

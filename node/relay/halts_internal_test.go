@@ -10,6 +10,7 @@ import (
 )
 
 func TestHaltExcusesAnOldPriceOnlyWhileItIsReported(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startReady()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/ethclient/simulated"
 
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -31,6 +32,7 @@ func TestFirstPollOfThousandPairsIsFastOnSlowRPC(t *testing.T) {
 
 // Reading all pairs in one eth_call would exceed the RPC's gas cap.
 func TestPollSplitsReadsThatExceedGasCap(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.start(pairs(1000))

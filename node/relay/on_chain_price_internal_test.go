@@ -109,6 +109,7 @@ func TestHonestPriceFromElsewhereStaysReady(t *testing.T) {
 
 // Each signer change drops the due price from the cache, but the contract is still behind.
 func TestSignerChangesDoNotResetDeadline(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startReady()
@@ -129,6 +130,7 @@ func TestSignerChangesDoNotResetDeadline(t *testing.T) {
 }
 
 func TestFastChainClockIsNotBlamedOnNodes(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		ahead time.Duration
@@ -156,6 +158,7 @@ func TestFastChainClockIsNotBlamedOnNodes(t *testing.T) {
 
 // In a volatile market, another relay's faster node keeps the contract ahead of this relay's prices.
 func TestSlowerNodeDoesNotFailReadiness(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		both := func(o *Options) { o.Others = []signing.Address{w.payers[0].Address(), w.payers[1].Address()} }

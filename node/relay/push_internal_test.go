@@ -72,6 +72,7 @@ func (r *running) place(round consensus.Round) int {
 }
 
 func TestDeadRelayDelaysOnePushAndRegainsItsTurns(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	withFeeMarket(t, gwei, ethereumBlock, func(m *feeMarket) {
 		both := func(o *Options) { o.Others = forge.Addresses(m.payers[:2]) }
@@ -225,6 +226,7 @@ func TestExpiredPriceDoesNotBlockOtherPairs(t *testing.T) {
 // Each Ethereum client reports a revert with its own code and message. The relay must still push the first price,
 // although the first release's latest reverts with NoPrice, and must treat NothingNew as harmless.
 func TestRelayRecognizesEachClientsReverts(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for name, format := range map[string]func(data any) rpcError{
 		"Geth":           func(data any) rpcError { return rpcError{3, "execution reverted", data} },
@@ -275,6 +277,7 @@ func withoutField(name string) rpcHandler {
 }
 
 func TestRelayWorksWithoutOptionalRPCFeatures(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		handler rpcHandler

@@ -217,6 +217,7 @@ func TestUnsignedPairFailsReadiness(t *testing.T) {
 
 // The unfunded relay is ready because the contract is up to date, but it still warns that it can't pay.
 func TestUnfundedRelayIsReadyIfAnotherDelivers(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		key, err := signing.GenerateKey()

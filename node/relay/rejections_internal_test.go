@@ -80,6 +80,7 @@ func TestRejectedRoundsAreCountedPerPair(t *testing.T) {
 }
 
 func TestOutdatedContractIsBlamedOnRejectedRounds(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startReady()
@@ -118,6 +119,7 @@ func TestRareRejectedRoundsFailCheckAtOnce(t *testing.T) {
 }
 
 func TestOneFaultyNodeCausesNoRejectedRounds(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for name, invalid := range map[string]func(w *world) consensus.Row{
 		"current rounds": func(w *world) consensus.Row { return w.rowAt(time.Now(), "3000", "bce") },

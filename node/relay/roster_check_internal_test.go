@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func TestChecksTrackRosterFileChanges(t *testing.T) {
@@ -32,6 +33,7 @@ func TestChecksTrackRosterFileChanges(t *testing.T) {
 }
 
 func TestContractCheckAdvisesScheduleCall(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	node := newRosterNode(t)
 	with(t, newContract, func(w *world) {

@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // writeRoster writes a roster of consecutive terms of equal length, beginning at start.
@@ -75,6 +76,7 @@ func TestSignaturesAreChosenAtSendTime(t *testing.T) {
 }
 
 func TestRevokeDropsCachedForgedPrices(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startReady()

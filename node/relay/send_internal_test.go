@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // twice applies a fault to the first two transactions.
@@ -29,6 +30,7 @@ func twice(fault rpcHandler) rpcHandler {
 }
 
 func TestTipRisesOnlyIfItMayHaveBeenTooLow(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		handler rpcHandler
@@ -87,6 +89,7 @@ func TestRestartedRelayReplacesPendingTransaction(t *testing.T) {
 }
 
 func TestRisingFeesStopAtLimit(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for _, limit := range []string{"GP_RELAYMAXFEE", "GP_RELAYMAXSPEND"} {
 		t.Run(limit, func(t *testing.T) {
@@ -240,6 +243,7 @@ func TestRevertIsLoggedWithReasonAndCost(t *testing.T) {
 
 // An RPC whose estimates are far too low must not burn the daily budget in minutes.
 func TestRepeatedRevertsBackOff(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startWithRPC(estimateTimes(25))

@@ -90,6 +90,7 @@ func TestSpendingMatchesReceipts(t *testing.T) {
 
 // Rollups such as OP Mainnet and Base charge a data fee on top of gas, and report it in the receipt.
 func TestSpendingIncludesDataFee(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for l1Fee, want := range map[string]float64{
 		"not a number":               0,
@@ -207,6 +208,7 @@ func TestUnminedBidIsNotSpentAfterRestart(t *testing.T) {
 
 // Each push costs a little over a tenth of the daily limit.
 func TestBudgetWarnsFromHalfOfTheLimitUntilMidnight(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		w.skip(12*time.Hour - 2*time.Minute)

@@ -49,6 +49,7 @@ func TestPresetKeepsPricingWhenNodesSeeDifferentExchanges(t *testing.T) { //noli
 
 // Two exchanges must agree closely, and three need not.
 func TestReplaySeparatesLossesInAThinMarket(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	r := crises.Recording{Step: time.Hour, Samples: []crises.Sample{{100, 100, 0}, {100, 90, 0}, {100, 90, 95}}}
 	s := replay(t, r, onchain, fault{})
 	if s.lost != 1 || s.thin != 2 || s.lostThin != 1 || s.gap != 2*time.Hour || s.liquidGap != time.Hour {
@@ -67,6 +68,7 @@ func TestReplayMeasuresAnOutage(t *testing.T) { //nolint:paralleltest // see sim
 
 // The four nodes share an IP address, so their requests count together.
 func TestPresetUsesEverySourceForTwentyPairsWithinRateLimits(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	const rounds = 24
 	coins := strings.Fields("BTC ETH SOL XRP DOGE ADA AVAX LINK DOT LTC BCH UNI AAVE XLM ATOM NEAR SUI ARB OP POL")
 	simulation.Run(t, 4, func(n *simulation.Network) {

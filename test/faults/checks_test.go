@@ -329,6 +329,7 @@ func TestStartWithFastClockDoesNotHideLostQuorum(t *testing.T) { //nolint:parall
 
 // Node 3 is 5% off for one of two pairs, which costs that pair its quorum because node 2 is down.
 func TestOutlierWarnsBeforeItsPeersDo(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		n.Nodes[2].Behaviour = simulation.Dead
@@ -351,6 +352,7 @@ func TestOutlierWarnsBeforeItsPeersDo(t *testing.T) { //nolint:paralleltest // s
 }
 
 func TestTieBlamesNobody(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		q[2][1].Store(2850)

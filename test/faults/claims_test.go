@@ -59,6 +59,7 @@ func TestStoredEventsHaveRowsWhilePairsDiffer(t *testing.T) { //nolint:parallelt
 
 // A faulty member claims that everything is stored already.
 func TestNodeIgnoresFalseClaimOfStoredPrices(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.FetchPriceInterval = 30 * time.Second

@@ -118,6 +118,7 @@ func TestCatchUpSpansSeveralRequests(t *testing.T) { //nolint:paralleltest // se
 // TestPendingPricesSurviveLongerInterval restarts the nodes in the middle of what is now one long round. The short
 // rounds in their journals began after it, but aren't in the future.
 func TestPendingPricesSurviveLongerInterval(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		var roster string

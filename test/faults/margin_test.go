@@ -261,6 +261,7 @@ func wantMarginOnAll(n *simulation.Network, nodes []*simulation.Node, want int) 
 
 // Node 2 has no connection to node 3, so it has to learn from the others that node 3 has stopped.
 func TestMarginDropsSoonAfterAShutdown(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Settings.FetchPriceInterval = 10 * time.Minute

@@ -83,6 +83,7 @@ func TestPairWithoutPriceNeitherBlocksNorExcusesARestart(t *testing.T) { //nolin
 }
 
 func TestGoodRollingRestartRaisesNoWarning(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		for _, state := range []string{"open", "closed"} {
 			api.setAll(n, state)

@@ -14,6 +14,7 @@ import (
 )
 
 func TestToleratedOutlierIsNamedButCountsTowardTheMargin(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		n.Settings.QuorumTolerance = 200_000

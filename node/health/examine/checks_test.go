@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/message"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func wantCheck(t *testing.T, c health.Check, state health.State, detail string) {
@@ -26,6 +27,7 @@ func wantCheck(t *testing.T, c health.Check, state health.State, detail string) 
 
 // Before the first start there is no key. A temporary key finds every fault except missing membership.
 func TestBootstrapIsProbedWithTemporaryKey(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	cfg := validConfig(t)
 	cfg.PrivateKey = signing.Key{}

@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/kmstest"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func TestDoctorOpensRemoteKey(t *testing.T) { //nolint:paralleltest // sets the environment
@@ -71,6 +72,7 @@ func TestRunningNodeIsRecognizedWhileItsSignerIsDown(t *testing.T) {
 
 //nolint:paralleltest // sets environment variables
 func TestSlowKeyOpensButFailsDoctor(t *testing.T) {
+	skip.UnlessSlow(t)
 	remote := kmstest.AWS(t)
 	remote.Setenv(t)
 	remote.SetDelay(2100 * time.Millisecond)

@@ -11,12 +11,14 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
 // The two sides of a partition share a database, and each has its own certificate. Each believes that it is the
 // writer, but the later one finds the first one's row. In an open network, every node always acts as the writer.
 func TestCompetingWritersStoreOneRowPerRound(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	network := storetest.FixedNetwork(t, "write", 5, 3)
 	outsiders := []signing.Address{{1}, {2}}

@@ -17,6 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -484,6 +485,7 @@ func TestRejectedRowIsIsolatedAndRetriedHourly(t *testing.T) {
 // and many rounds have two certificates. In the end every price has a row, and has duplicates only if several
 // nodes wrote at once.
 func TestWriterLosesNoPriceUnderRandomFaults(t *testing.T) {
+	skip.UnlessSlow(t)
 	t.Parallel()
 	for _, atOnce := range []bool{false, true} {
 		network, prices := writeNetwork(t), newSharedStore(t)
