@@ -39,6 +39,9 @@ func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
 		} else {
 			member.Doubt = o.doubtAbout(member.Address, n.Time.Time)
 		}
+		if member.Doubt == "" && o.dependsOnDuplicate(n, member) {
+			member.Doubt = "depends on a peer that is running twice"
+		}
 		if h := m.heard[member.Address]; h != nil && member.Alive && o.setupDifference(member.Address, h) != "" {
 			n.Mismatched++
 		}
@@ -101,6 +104,13 @@ func hasLostPeer(n *Network, i int) bool {
 		isNewer := peer.LastHeard.After(member.LastHeard.Time)
 		return isNewer && len(peer.ConnectedTo) > 0 && !slices.Contains(peer.ConnectedTo, i)
 	})
+}
+
+// dependsOnDuplicate reports whether all of a member's peers are running twice. Two copies disrupt each other's
+// connections, so they lose some of the messages that they should forward.
+func (o *outlook) dependsOnDuplicate(n *Network, member *Member) bool {
+	runsOnce := func(peer int) bool { return !o.found.has(DuplicateKey, n.Members[peer].Address) }
+	return len(member.ConnectedTo) > 0 && !slices.ContainsFunc(member.ConnectedTo, runsOnce)
 }
 
 // costOf returns how many spare members a change takes away.

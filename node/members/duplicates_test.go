@@ -68,6 +68,45 @@ func TestNodeDetectsSecondCopyOfOwnKey(t *testing.T) {
 	}
 }
 
+func TestMemberIsDoubtedIfItsOnlyPeerRunsTwice(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		peers   []int // of member 3; member 0 is running twice
+		doubted bool
+	}{
+		"only the duplicate":   {[]int{0}, true},
+		"a second peer":        {[]int{0, 1}, false},
+		"only a healthy peer":  {[]int{1}, false},
+		"no known connections": {nil, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := newNetwork(t, 4, false)
+			started := n.now.Add(-time.Minute)
+			status := func(i int, o *members.Own) {
+				o.Started = started
+				if i == 3 {
+					o.Connected = nil
+					for _, peer := range test.peers {
+						o.Connected = append(o.Connected, n.address(peer))
+					}
+				}
+			}
+			n.beat(status)
+			_ = n.Receive(n.now, n.heartbeat(0, 0, nil)) // from the second copy
+			if doubt := n.Network(n.now, nil).Members[3].Doubt; (doubt != "") != test.doubted {
+				t.Errorf("got the doubt %q, want doubted = %t", doubt, test.doubted)
+			}
+
+			n.now = n.now.Add(61 * time.Second)
+			n.beat(status)
+			if doubt := n.Network(n.now, nil).Members[3].Doubt; doubt != "" {
+				t.Errorf("got the doubt %q after the second copy stopped, want none", doubt)
+			}
+		})
+	}
+}
+
 func (n *testNetwork) reportsDuplicate() bool {
 	isDuplicate := func(p members.Problem) bool { return p.Kind == members.DuplicateKey }
 	return slices.ContainsFunc(n.Network(n.now, nil).Problems, isDuplicate)
