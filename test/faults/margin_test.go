@@ -94,6 +94,21 @@ func (d *drill) cutExcept(target *simulation.Node, peer int) {
 	}
 }
 
+// isCut reports whether the link between two nodes is down. A clone has the same links as its original. Otherwise, a
+// partitioned member would still reach the others through the clone.
+func (d *drill) isCut(from, to int) bool {
+	from, to = d.originalOf(from), d.originalOf(to)
+	return d.cuts[[2]int{from, to}] || d.cuts[[2]int{to, from}]
+}
+
+// originalOf maps the clone's number to its original's, and any other number to itself.
+func (d *drill) originalOf(number int) int {
+	if d.cloned != nil && number == len(d.Nodes) {
+		return d.cloned.Number
+	}
+	return number
+}
+
 func (d *drill) makeHub(hub *simulation.Node) {
 	for _, member := range d.members {
 		if member != hub {
@@ -127,7 +142,7 @@ func runDrill(t *testing.T, size, quorum int, inject, test func(*drill)) {
 			member.CopyRoster(current)
 		}
 		inject(d)
-		n.Links.Cut(func(from, to int) bool { return d.cuts[[2]int{from, to}] || d.cuts[[2]int{to, from}] })
+		n.Links.Cut(d.isCut)
 		for _, member := range d.members {
 			if !d.down[member.Number] {
 				member.Start()
