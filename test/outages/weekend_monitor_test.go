@@ -30,6 +30,9 @@ const (
 // rerunInVirtualTime runs the current test in a binary that is built with the Go runtime's faketime tag, as on
 // the Go Playground: whenever all goroutines are blocked, the clock jumps to the next timer. testing/synctest
 // can't be used, because its clock stops while a goroutine reads from a socket, as a relay always does.
+//
+// The run needs an idle machine. The runtime's sysmon thread also polls the sockets, and the clock doesn't wait
+// for it. If the OS preempts sysmon after a poll, a read can return minutes late in virtual time.
 func rerunInVirtualTime(t *testing.T, dir string) {
 	binary := filepath.Join(dir, "virtual.test")
 	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-tags", "slow,faketime", "-o", binary)
@@ -37,7 +40,7 @@ func rerunInVirtualTime(t *testing.T, dir string) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build with faketime: %v\n%s", err, out)
 	}
-	// -test.timeout would count virtual time. The limit is long, because CI gives this test only spare CPU time.
+	// -test.timeout would count virtual time.
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Hour)
 	defer cancel()
 	run := exec.CommandContext(ctx, binary, "-test.run=^"+t.Name()+"$")
