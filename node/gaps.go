@@ -100,10 +100,10 @@ func (s *syncer) firstSigned(ctx context.Context, from, until consensus.Round) (
 
 // firstSignedAt is firstSigned for one peer. It verifies the certificates, but doesn't keep them.
 func (s *syncer) firstSignedAt(ctx context.Context, id peer.ID, from, until consensus.Round) (consensus.Round, error) {
-	if _, busy := s.busy.LoadOrStore(id, true); busy {
+	if !s.reserve(id) {
 		return 0, errors.New("another request to the peer is in flight")
 	}
-	defer s.busy.Delete(id)
+	defer s.release(id)
 	step := consensus.Round(s.policy.Interval / time.Second)
 	last := until - until%step
 	length := last - s.policy.WantFrom(last) // of the longest request

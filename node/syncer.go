@@ -31,7 +31,7 @@ type syncer struct {
 	missed        chan missedRound // capacity 1
 	syncRequested atomic.Bool      // set by syncAllSoon
 	restored      consensus.Round  // where the first catch-up with a peer starts
-	busy          sync.Map         // peers with a request in flight; a peer serves one request at a time
+	busy          sync.Map         // the peers that are reserved
 }
 
 // Rule 7.4: a node queries two newly connected peers, one peer every minute, and two peers before each later
@@ -44,6 +44,10 @@ const (
 	syncPeersOverloaded = 1
 	// peerPoll is how often the syncer looks for new peers.
 	peerPoll = 3 * time.Second
+	// A catch-up waits for a busy peer, because the next one is a minute away and may pick a peer that is behind too.
+	// busyPatience outlasts the request that a starting node sends for the current round.
+	busyPatience = 10 * time.Second
+	busyPoll     = 100 * time.Millisecond
 	// syncPage is the number of old rounds that a routine catch-up compares at a time. It covers a whole day if rounds
 	// last five minutes or more.
 	syncPage = 300
@@ -164,10 +168,34 @@ func (s *syncer) syncCandidates() []peer.ID {
 	return append(members, others...)
 }
 
+// reserve claims a peer until release, and reports false if it is busy. A peer serves one request at a time.
+func (s *syncer) reserve(id peer.ID) bool {
+	_, busy := s.busy.LoadOrStore(id, true)
+	return !busy
+}
+
+// reserveWhenFree is like reserve, but waits up to busyPatience for a busy peer.
+func (s *syncer) reserveWhenFree(ctx context.Context, id peer.ID) bool {
+	deadline := time.Now().Add(busyPatience)
+	for !s.reserve(id) {
+		if !time.Now().Before(deadline) || !global.Wait(ctx, busyPoll) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *syncer) release(id peer.ID) { s.busy.Delete(id) }
+
 // catchUp requests the missing certificates of the newest page, of the rounds since the last catch-up with the peer,
 // and of one older page, which the counter selects in rotation. A gap in that page is unlikely to be the only one, so it
 // then requests everything. The newest page goes first, so that a peer that never responds costs little.
 func (s *syncer) catchUp(ctx context.Context, id peer.ID, compared comparisons, counter int) {
+	if !s.reserveWhenFree(ctx, id) {
+		return
+	}
+	defer s.release(id)
+
 	now, step := s.currentRound(), consensus.Round(s.policy.Interval/time.Second)
 	oldest, length := s.policy.WantFrom(now), syncPage*step
 	pageBefore := func(r consensus.Round) consensus.Round { return max(oldest+length, r-r%step) - length }
@@ -224,25 +252,27 @@ func (s *syncer) fetchRange(ctx context.Context, id peer.ID, oldest, until conse
 }
 
 // fetchRound requests one round's certificates from count peers, and waits until they respond or ctx is done.
+// It skips those that are busy, because waiting for them would delay the node's observation.
 func (s *syncer) fetchRound(ctx context.Context, round consensus.Round, count int) {
 	var requests sync.WaitGroup
 	peers := s.syncCandidates()
 	for _, id := range peers[:min(count, len(peers))] {
-		requests.Go(func() { s.syncWithPeer(ctx, id, &s.policy, round, round) })
+		if !s.reserve(id) {
+			continue
+		}
+		requests.Go(func() {
+			defer s.release(id)
+			s.syncWithPeer(ctx, id, &s.policy, round, round)
+		})
 	}
 	requests.Wait()
 }
 
-// syncWithPeer fetches certificates from a peer, unless a request to it is already in flight. It logs and counts
-// the result. It returns the results of fetchCertificates, and whether the exchange succeeded.
+// syncWithPeer fetches certificates from a peer that the caller has reserved, and logs and counts the result.
+// It returns the results of fetchCertificates, and whether the exchange succeeded.
 func (s *syncer) syncWithPeer(
 	ctx context.Context, id peer.ID, grid *consensus.Policy, from, until consensus.Round,
 ) (fetched int, last consensus.Round, ok bool) {
-	_, busy := s.busy.LoadOrStore(id, true)
-	if busy {
-		return 0, 0, false
-	}
-	defer s.busy.Delete(id)
 	fetched, last, err := s.fetchCertificates(ctx, id, grid, from, until)
 	s.metrics.countSync(fetched, err)
 	if err != nil {

@@ -1,10 +1,12 @@
 package node
 
 import (
+	"context"
 	"log/slog"
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -119,5 +121,35 @@ func TestFoundEndsWithOneRoundOfAnotherInterval(t *testing.T) {
 	}
 	if want := []uint64{0, 60, 100}; !slices.Equal(got, want) {
 		t.Errorf("got rounds at %v s, want %v", got, want)
+	}
+}
+
+// Catch-ups must neither pile up behind a slow peer nor delay a shutdown.
+func TestWaitForBusyPeerIsBounded(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		busyFor, stopAfter, wantWait time.Duration
+		want                         bool
+	}{
+		"short request": {busyFor: 950 * time.Millisecond, stopAfter: time.Hour, wantWait: time.Second, want: true},
+		"slow peer":     {busyFor: time.Hour, stopAfter: time.Hour, wantWait: busyPatience},
+		"shutdown":      {busyFor: time.Hour, stopAfter: time.Second, wantWait: time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), test.stopAfter)
+				defer cancel()
+				s, began := new(syncer), time.Now()
+				s.reserve("peer")
+				response := time.AfterFunc(test.busyFor, func() { s.release("peer") })
+				defer response.Stop()
+
+				got := s.reserveWhenFree(ctx, "peer")
+				if waited := time.Since(began); got != test.want || waited != test.wantWait {
+					t.Errorf("got %t after %v, want %t after %v", got, waited, test.want, test.wantWait)
+				}
+			})
+		})
 	}
 }

@@ -1,6 +1,8 @@
 package faults_test
 
 import (
+	"fmt"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -100,4 +102,34 @@ func TestGoodRollingRestartRaisesNoWarning(t *testing.T) { //nolint:paralleltest
 			}
 		}
 	}, useDefaultRounds)
+}
+
+// A starting node requests the current round, and begins to catch up at the syncer's next poll. If the two overlap,
+// they need the same peers.
+func TestCatchUpBeginsPromptlyAfterRestart(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
+	const step = 100 * time.Millisecond
+	for lead := step; lead <= 1500*time.Millisecond; lead += step { //nolint:paralleltest // as above
+		t.Run(fmt.Sprint(lead, " before a poll"), func(t *testing.T) {
+			simulation.Run(t, 4, func(n *simulation.Network) {
+				n.Log = slog.LevelError
+				n.Settings.FetchPriceInterval = 30 * time.Second
+				returning := n.Nodes[3]
+				n.StartAll()
+				simulation.Pass(10 * time.Second)
+				returning.Stop()
+				missed := n.NextRound()
+				n.NextRound()
+				simulation.Pass(5 * time.Second)
+				n.Nodes[2].Stop() // leaves no choice of peers
+
+				simulation.Pass(10*time.Second - lead) // the syncer polls at multiples of 3 s
+				returning.Start()
+				simulation.Pass(10 * time.Second)
+				if got := len(returning.Certificates(missed)); got != 1 {
+					n.T.Errorf("got %d certificates for the missed round, want 1", got)
+				}
+			})
+		})
+	}
 }
