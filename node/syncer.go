@@ -44,8 +44,8 @@ const (
 	syncPeersOverloaded = 1
 	// peerPoll is how often the syncer looks for new peers.
 	peerPoll = 3 * time.Second
-	// A catch-up waits for a busy peer, because the next one is a minute away and may pick a peer that is behind too.
-	// busyPatience outlasts the request that a starting node sends for the current round.
+	// busyPatience is how long a catch-up waits for a busy peer. It outlasts a starting node's request for the current
+	// round. The next catch-up is a minute away, and may pick a peer that is also behind.
 	busyPatience = 10 * time.Second
 	busyPoll     = 100 * time.Millisecond
 	// syncPage is the number of old rounds that a routine catch-up compares at a time. It covers a whole day if rounds
@@ -192,6 +192,7 @@ func (s *syncer) release(id peer.ID) { s.busy.Delete(id) }
 // then requests everything. The newest page goes first, so that a peer that never responds costs little.
 func (s *syncer) catchUp(ctx context.Context, id peer.ID, compared comparisons, counter int) {
 	if !s.reserveWhenFree(ctx, id) {
+		s.log.Debug("catch-up skipped because the peer is busy", "peer", id)
 		return
 	}
 	defer s.release(id)
@@ -228,7 +229,7 @@ func (s *syncer) catchUp(ctx context.Context, id peer.ID, compared comparisons, 
 
 // fetchRange requests a range of rounds from a peer (rule 7.1), and returns the number of new certificates and whether
 // it succeeded. If the peer has a round of another interval, it continues from there with a step that divides both.
-// A smaller step may need several requests for the range.
+// A smaller step may need several requests for the range. The caller must have reserved the peer.
 func (s *syncer) fetchRange(ctx context.Context, id peer.ID, oldest, until consensus.Round) (total int, _ bool) {
 	grid := s.policy
 	for ctx.Err() == nil {
@@ -252,7 +253,7 @@ func (s *syncer) fetchRange(ctx context.Context, id peer.ID, oldest, until conse
 }
 
 // fetchRound requests one round's certificates from count peers, and waits until they respond or ctx is done.
-// It skips those that are busy, because waiting for them would delay the node's observation.
+// It skips busy peers, because waiting for them would delay the node's observation.
 func (s *syncer) fetchRound(ctx context.Context, round consensus.Round, count int) {
 	var requests sync.WaitGroup
 	peers := s.syncCandidates()

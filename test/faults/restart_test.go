@@ -121,7 +121,7 @@ func TestCatchUpBeginsPromptlyAfterRestart(t *testing.T) { //nolint:paralleltest
 				missed := n.NextRound()
 				n.NextRound()
 				simulation.Pass(5 * time.Second)
-				n.Nodes[2].Stop() // leaves no choice of peers
+				n.Nodes[2].Stop() // so that both requests go to the same two peers
 
 				simulation.Pass(10*time.Second - lead) // the syncer polls at multiples of 3 s
 				returning.Start()
