@@ -109,7 +109,7 @@ func TestGoodRollingRestartRaisesNoWarning(t *testing.T) { //nolint:paralleltest
 func TestCatchUpBeginsPromptlyAfterRestart(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	skip.UnlessSlow(t)
 	const step = 100 * time.Millisecond
-	for lead := step; lead <= 1500*time.Millisecond; lead += step { //nolint:paralleltest // as above
+	for lead := step; lead <= 1500*time.Millisecond; lead += step {
 		t.Run(fmt.Sprint(lead, " before a poll"), func(t *testing.T) {
 			simulation.Run(t, 4, func(n *simulation.Network) {
 				n.Log = slog.LevelError
