@@ -56,7 +56,7 @@ func TestBacklogWarnsOfInvalidRowDespiteWritersClaim(t *testing.T) { //nolint:pa
 	skip.UnlessSlow(t)
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.StartAll()
-		pass(70 * time.Second) // the first row is stored, and no other node has read it yet
+		pass(45 * time.Second) // the first row is stored, and no other node has read it yet
 		if seen := s.countNodesThatSawRows(); seen != 1 {
 			t.Fatalf("%d nodes have seen the first row, want only its writer", seen)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/internal/stagger"
 )
 
 // Writes reports whether this node writes to the given database first in the window that contains now.
@@ -63,9 +64,6 @@ func (m *Members) awaitsVotes(now time.Time, rosters *vote) bool {
 	return justStarted && 2*rosters.same <= len(rosters.term.Members)
 }
 
-// maxWriteGap is the maximum stagger between two writers. It is ample for a SELECT and an INSERT.
-const maxWriteGap = 2 * time.Second
-
 // WriteDelay returns how long this node waits before writing in the window that contains now. The delay is
 // always less than spread.
 //
@@ -74,7 +72,7 @@ const maxWriteGap = 2 * time.Second
 // write takes longer than a gap, or if their clock difference cancels out their delays (rule 8.6).
 func (m *Members) WriteDelay(now time.Time, window, spread time.Duration) time.Duration {
 	members := m.policy.At(now).Members
-	gap := min(maxWriteGap, spread/time.Duration(len(members)+1))
+	gap := stagger.Gap(len(members), spread)
 	own := writerHash(now, window, m.self)
 	if !slices.Contains(members, m.self) {
 		// The number of non-members is unknown, so spread them by hash over the gap after the last member.

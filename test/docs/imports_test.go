@@ -37,10 +37,13 @@ func allowedImports() map[string][]string {
 		"migrations/grants":              {"migrations/columns", "migrations/internal/partitions", "migrations/pgurl"},
 		"migrations":                     {"migrations/columns", "migrations/grants", "migrations/internal/partitions", "migrations/pgurl"},
 		"gossip":                         {},
-		"node/members":                   {"consensus", "consensus/roster", "consensus/signing", "consensus/wire", "node/internal/agreement"},
-		"node/history":                   {"consensus", "consensus/roster", "consensus/signing", "node/internal/agreement"},
+		"node/members": {
+			"consensus", "consensus/roster", "consensus/signing", "consensus/wire", "node/internal/agreement",
+			"node/internal/stagger",
+		},
+		"node/history": {"consensus", "consensus/roster", "consensus/signing", "node/internal/agreement"},
 		"node/health": {
-			"consensus", "consensus/roster", "consensus/signing", "node/history", "node/members",
+			"consensus", "consensus/roster", "consensus/signing", "node/history", "node/members", "node/internal/devkeys",
 		},
 		"node/health/examine": {
 			"migrations/grants", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api", "node/health",
@@ -49,6 +52,8 @@ func allowedImports() map[string][]string {
 		"node/internal/remotekey": {"consensus/signing", "gossip", "node/internal/kms"},
 		"node/internal/kms":       {"global/transport"},
 		"node/internal/faultlog":  {},
+		"node/internal/stagger":   {},
+		"node/internal/devkeys":   {"consensus/signing"},
 		"node/internal/agreement": {"consensus", "consensus/roster", "consensus/signing"},
 		"node/internal/margin": {
 			"consensus", "consensus/signing", "node/health", "node/internal/agreement", "node/members",
@@ -65,7 +70,8 @@ func allowedImports() map[string][]string {
 		"node": {
 			"consensus", "consensus/signing", "consensus/store", "consensus/wire", "global/config", "global/source", "gossip",
 			"consensus/roster", "node/api", "node/dashboard", "node/health", "node/history", "node/members",
-			"node/internal/agreement", "node/internal/margin", "node/internal/remotekey",
+			"node/internal/agreement", "node/internal/margin", "node/internal/remotekey", "node/internal/stagger",
+			"node/internal/devkeys",
 		},
 		"node/devnet": {
 			"consensus", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api",

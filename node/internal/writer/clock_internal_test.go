@@ -10,6 +10,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/internal/stagger"
 	"github.com/gossip-price/gossip-price/node/members"
 	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
@@ -39,7 +40,8 @@ func TestCompetingWritersStoreOneRowPerRound(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			var running sync.WaitGroup
 			var writers []*testWriter
-			<-time.After(writeFlush - time.Second) // their first turns come in the middle of a window
+			// Their first turns come in the middle of a window.
+			<-time.After(stagger.Offset(len(c.roster), c.window) + writeFlush - time.Second)
 			for _, address := range c.writers {
 				w := newTestWriter(t, network, prices)
 				w.Writer.Now = time.Now

@@ -22,6 +22,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/internal/past"
+	"github.com/gossip-price/gossip-price/node/internal/stagger"
 )
 
 // Config holds a Writer's dependencies. All of them are required.
@@ -383,13 +384,19 @@ func (w *Writer) connect(ctx context.Context) error {
 
 func (w *Writer) isWriter() bool { return w.Schedule.Writes(w.Now(), w.State().Store, w.FlushInterval) }
 
-// currentWindow returns the index of the current flush window. Windows are a whole number of seconds long and
-// are counted from the Unix epoch.
-func (w *Writer) currentWindow() int64 { return w.Now().Unix() / w.windowSeconds() }
+// currentWindow returns the index of the current flush window. Windows are a whole number of seconds long, and the
+// first began one offset after the Unix epoch (rule 8.2).
+func (w *Writer) currentWindow() int64 { return w.Now().Add(-w.offset()).Unix() / w.windowSeconds() }
 
-func (w *Writer) windowStart() time.Time { return time.Unix(w.currentWindow()*w.windowSeconds(), 0) }
+func (w *Writer) windowStart() time.Time {
+	return time.Unix(w.currentWindow()*w.windowSeconds(), 0).Add(w.offset())
+}
 
 func (w *Writer) windowSeconds() int64 { return int64(w.FlushInterval / time.Second) }
+
+func (w *Writer) offset() time.Duration {
+	return stagger.Offset(len(w.Policy.At(w.Now()).Members), w.FlushInterval)
+}
 
 // State is a snapshot of the writer's status.
 type State struct {

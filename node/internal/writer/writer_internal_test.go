@@ -17,6 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/stagger"
 	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
@@ -242,7 +243,7 @@ func TestWriterFlushesSettledPricesInTurnAndAtShutdown(t *testing.T) {
 			c := network.Certify(t, network.RoundAt(time.Now()), 1)
 			w.keep(t, c)
 		}
-		wait(21*time.Second, 0) // virtual time starts at midnight, on a window boundary
+		wait(w.offset()+21*time.Second, 0) // virtual time starts at midnight
 		certify()
 		wait(10*time.Second, 0) // not settled yet
 		wait(28*time.Second, 0)
@@ -269,7 +270,7 @@ func TestWritersStartingTogetherStoreOneRow(t *testing.T) {
 		network, prices := writeNetwork(t), newSharedStore(t)
 		prices.fail = func() error { <-time.After(10 * time.Millisecond); return nil }
 		round := network.RoundAt(time.Now())
-		<-time.After(writeFlush - time.Second)
+		<-time.After(stagger.Offset(len(network.Roster), writeFlush) + writeFlush - time.Second)
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		for i := range 2 {
@@ -389,7 +390,7 @@ func TestNonWriterStoresMissingPricesUnlessRosterDiffers(t *testing.T) {
 	}
 
 	justDue := network.Certify(t, writeRound+2, 1)
-	justDue.Completed = w.now.Add(time.Second - writeSettle)
+	justDue.Completed = w.windowStart().Add(time.Second - writeSettle)
 	w.keep(t, justDue)
 	if first, second := w.turn(t), w.turn(t); first.Backlog.Waiting != 1 || second.Backlog.Waiting != 0 {
 		t.Errorf("price that the window's writer may still be inserting: got %+v, then %+v; want it pending for one window",

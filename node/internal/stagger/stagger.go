@@ -1,0 +1,28 @@
+// Package stagger spaces the database writes of the nodes in time (rules 8.2 and 8.3).
+package stagger
+
+import "time"
+
+const (
+	// maxGap is ample for a SELECT and an INSERT.
+	maxGap = 2 * time.Second
+	// signingTime is ample for fetching and signing a round's prices.
+	signingTime = 5 * time.Second
+)
+
+// Gap returns the time between two consecutive writers, such that all members and non-members start within spread.
+func Gap(members int, spread time.Duration) time.Duration {
+	return min(maxGap, spread/time.Duration(members+1))
+}
+
+// Offset returns how long after a multiple of its length a flush window begins.
+//
+// Rounds and the settle period are usually multiples of that length. Without an offset, every price would become
+// due a moment after a flush, and wait for the next one.
+//
+// Nodes up to release 6837c82 have no offset, and write at whole gaps. The offset ends halfway between two gaps, so
+// that an old and a new writer never start together.
+func Offset(members int, window time.Duration) time.Duration {
+	gap := Gap(members, window/2)
+	return min(signingTime, window/6).Truncate(gap) + gap/2
+}
