@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/node/internal/devkeys"
 	"github.com/gossip-price/gossip-price/node/internal/remotekey"
 )
 
@@ -64,16 +65,19 @@ func loadIdentity(ctx context.Context, cfg config.Config, parts Parts) (identity
 
 // Policy returns the consensus policy that the settings define.
 func Policy(cfg config.Config) consensus.Policy {
+	signers := slices.SortedFunc(slices.Values(cfg.Signers), signing.Address.Compare)
 	var dated roster.Source // avoid a non-nil interface that holds a nil pointer
 	if cfg.Roster != nil {
 		dated = cfg.Roster
+	} else if names := devkeys.Names(signers); len(names) > 0 {
+		dated = roster.Plain(signers, cfg.MinimumSignerCount).WithNames(names)
 	}
 	return consensus.Policy{
 		Network:            cfg.Network,
 		Pairs:              cfg.Pairs,
 		Interval:           cfg.FetchPriceInterval,
 		Quorum:             cfg.MinimumSignerCount,
-		Roster:             slices.SortedFunc(slices.Values(cfg.Signers), signing.Address.Compare),
+		Roster:             signers,
 		MaxDeviation:       cfg.MaxDeviation,
 		QuorumTolerance:    cfg.QuorumTolerance,
 		ClockSkew:          cfg.ClockSkew,
