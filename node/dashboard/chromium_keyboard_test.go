@@ -54,11 +54,11 @@ func TestTablesScrollByKeyboardOnAPhone(t *testing.T) {
 		next.recorded = true
 		next.rounds[0].Prices[0].ID = nil
 		s.to(dashboard.New(next, "v2.0.0"))
-		b.run(t, until(`document.querySelector('.recorded') !== null`))
+		b.run(t, until(`document.querySelector('.banner') !== null`))
 		b.requireTrue(t, table, `document.activeElement === table`, `table.scrollLeft === scrolled`)
 
 		s.to(dashboard.New(withOutlier(t, 4), "v2.0.0"))
-		b.run(t, until(`document.querySelector('.recorded') === null`))
+		b.run(t, until(`document.querySelector('.banner') === null`))
 		b.requireTrue(t, table, `document.activeElement === table`, `table.scrollLeft === scrolled`)
 	}
 	b.expectNoErrorsOrExternalRequests(t)

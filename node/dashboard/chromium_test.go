@@ -145,7 +145,7 @@ const unreadable = `(() => {
 
 // showsRecordedBanner reports whether the "recorded prices" banner spans the top of the window.
 const showsRecordedBanner = `[1, innerWidth / 2, document.documentElement.clientWidth - 1]
-  .every(x => document.elementFromPoint(x, 1)?.closest('.recorded'))`
+  .every(x => document.elementFromPoint(x, 1)?.closest('.banner'))`
 
 // This covers phones and desktops, in light and dark mode. Set TEST_SCREENSHOTS to a directory to save
 // screenshots.
@@ -335,7 +335,7 @@ func TestPageUpdatesInPlace(t *testing.T) {
 	for what, expression := range map[string]string{
 		"the page is the same":             `window.round !== undefined`,
 		"the title follows":                `document.title.startsWith('(!) Recorded: BTC-USD 93,516.31')`,
-		"recorded prices are marked":       `document.querySelector('.recorded') !== null`,
+		"recorded prices are marked":       `document.querySelector('.banner') !== null`,
 		"the round is unfolded":            `round.isConnected && round.open`,
 		"another round came above it":      `document.querySelectorAll('.round')[1] === round`,
 		"the round stays visible in a run": `round.matches('.repeat') && round.checkVisibility()`,

@@ -192,7 +192,7 @@ func describeConnections(n *members.Network) string {
 
 // connected reports whether two members are both online and at least one reports a connection to the other.
 func connected(n *members.Network, i, j int) bool {
-	bothOnline := n.Members[i].Online() && n.Members[j].Online()
+	bothOnline := offlineStatus(&n.Members[i]) == "" && offlineStatus(&n.Members[j]) == ""
 	return bothOnline && (reportsConnection(n, i, j) || reportsConnection(n, j, i))
 }
 

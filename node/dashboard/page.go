@@ -166,7 +166,7 @@ func title(p *priceView, network string, recorded bool, state health.State) stri
 func countOnline(n *members.Network) int {
 	online := 0
 	for i := range n.Members {
-		if n.Members[i].Online() {
+		if offlineStatus(&n.Members[i]) == "" {
 			online++
 		}
 	}
@@ -186,21 +186,30 @@ type node struct {
 	Address       signing.Address
 	Label         string
 	Self          bool
-	OfflineStatus string // "offline" or "never seen"; empty for online members and non-members
+	OfflineStatus string // such as "offline"; empty for online members and non-members
 }
 
 // nodeOf returns the label for an address, which may belong to a former member.
 func nodeOf(n *members.Network, a signing.Address) node {
 	label := node{Address: a, Label: n.Names.Label(a), Self: a == n.Self}
 	i := slices.IndexFunc(n.Members, func(m members.Member) bool { return m.Address == a })
-	switch {
-	case i < 0 || n.Members[i].Online():
-	case n.Members[i].LastHeard.IsZero():
-		label.OfflineStatus = "never seen"
-	default:
-		label.OfflineStatus = "offline"
+	if i >= 0 {
+		label.OfflineStatus = offlineStatus(&n.Members[i])
 	}
 	return label
+}
+
+// offlineStatus returns why the page doesn't count a member as online, or "".
+func offlineStatus(m *members.Member) string {
+	switch {
+	case !m.Online() && m.LastHeard.IsZero():
+		return "never seen"
+	case !m.Online():
+		return "offline"
+	case m.JustDisconnected():
+		return "disconnected"
+	}
+	return ""
 }
 
 // apiPage is the data for api.html.

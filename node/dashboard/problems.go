@@ -15,6 +15,8 @@ type checks struct {
 	Headline string
 	Problems []problem // the worst first
 	Passing  []health.Check
+
+	DevelopmentKey bool // shown as a banner, because it says nothing about how the network is running
 }
 
 // Status returns a check's name and state, and for how long it has had that state.
@@ -45,6 +47,8 @@ func newChecks(list []health.Check, recorded bool, now time.Time) checks {
 	for _, c := range list {
 		switch {
 		case recorded && c.Name == "live_prices": // already shown as the demo mode banner
+		case c.Name == "development_key" && c.State != health.OK:
+			summary.DevelopmentKey = true
 		case c.State == health.Failing:
 			failing = append(failing, c)
 		case c.State == health.Warning:

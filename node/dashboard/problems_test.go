@@ -56,8 +56,7 @@ func problemBoxes(html string) (boxes []string) {
 		for _, match := range regexp.MustCompile(`<small>(\w+): `).FindAllStringSubmatch(box, -1) {
 			names = append(names, match[1])
 		}
-		last := len(names) - 1
-		boxes = append(boxes, strings.Join(slices.Concat([]string{color, names[last]}, names[:last]), " "))
+		boxes = append(boxes, color+" "+strings.Join(names, " "))
 	}
 	return boxes
 }
@@ -207,6 +206,66 @@ func TestOnlyWitnessedRoundsWithoutPriceAreRed(t *testing.T) {
 		}
 		if oldest := html[strings.LastIndex(html, `<details class="round`):]; strings.Contains(oldest, `class="flag"`) {
 			t.Errorf("%s: a round before the restart blames a member, want no flags: %s", name, words(oldest))
+		}
+	}
+}
+
+func TestPublicKeyIsABannerAndNoProblem(t *testing.T) {
+	t.Parallel()
+	const banner = "Evaluation only"
+	f := healthy(t, 4, 1)
+	if strings.Contains(page(t, f, "/"), banner) {
+		t.Error("a node with a private key shows the banner")
+	}
+	f.recorded = true
+	f.checks = append(f.checks, warns("development_key", "op2 uses a public development key"))
+	html := page(t, f, "/")
+	top := between(html, `role="alert"`, "</header>")
+	for _, want := range []string{banner, "keygen", "Demo mode", "Healthy."} {
+		if !strings.Contains(top, want) {
+			t.Errorf("the page begins with %q, want %q in it", words(top), want)
+		}
+	}
+	if strings.Contains(html, `id="problems"`) || strings.Contains(html, "(!)") {
+		t.Error("the public key is also shown as a problem")
+	}
+	f.checks = append(f.checks, warns("disk", "the disk is nearly full"))
+	if html := page(t, f, "/"); !strings.Contains(html, "Degraded") || !strings.Contains(html, banner) {
+		t.Errorf("with another warning, got %q, want Degraded and the banner", words(html))
+	}
+}
+
+func TestRemedyComesBeforeConsequences(t *testing.T) {
+	t.Parallel()
+	f := twoOffline(t)
+	f.checks[2].Remedy = "Restart them."
+	if cause := between(page(t, f, "/"), `id="problems"`, "Likely consequences"); !strings.Contains(cause, "Restart them.") {
+		t.Errorf("got %q above the consequences, want the remedy there", words(cause))
+	}
+}
+
+func TestHeadingNamesTheProductOnce(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"gossip-price", "acme"} {
+		f := healthy(t, 4, 1)
+		f.network.Name = name
+		heading := between(page(t, f, "/"), "<h1>", "</h1>")
+		if strings.Count(heading, "gossip-price") != 1 || !strings.Contains(heading, name) {
+			t.Errorf("network %s has the heading %q, want its name, and gossip-price once", name, heading)
+		}
+	}
+}
+
+func TestDisconnectedMemberIsNotCountedAsOnline(t *testing.T) {
+	t.Parallel()
+	for doubt, want := range map[string]string{
+		"has just disconnected": "3 of 4 members online",
+		"has a wrong clock":     "4 of 4 members online",
+	} {
+		f := healthy(t, 4, 1)
+		f.network.Members[3].Connected, f.network.Members[3].Doubt = false, doubt
+		if text := words(page(t, f, "/")); !strings.Contains(text, want) || !strings.Contains(text, doubt) {
+			t.Errorf("got %q, want %q and %q in it", text, want, doubt)
 		}
 	}
 }

@@ -53,6 +53,10 @@ func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
 
 const justDisconnected = "has just disconnected"
 
+// JustDisconnected reports whether a connection to the member has closed since its last status heartbeat. The
+// member may still be Online, until that heartbeat expires.
+func (m *Member) JustDisconnected() bool { return m.Doubt == justDisconnected }
+
 // doubtAbout returns the first piece of evidence that is missing for a current or future member, or "". The member
 // must be running exactly once, find itself able to sign, and have the same clock, roster and settings as this node.
 func (o *outlook) doubtAbout(a signing.Address, now time.Time) string {
@@ -64,6 +68,8 @@ func (o *outlook) doubtAbout(a signing.Address, now time.Time) string {
 		return "has a wrong clock"
 	case h == nil || !o.alive(now, h):
 		return "has sent no recent status heartbeat"
+	case h.disconnected && !h.connectedSince.IsZero():
+		return "has only just reconnected"
 	case h.disconnected:
 		return justDisconnected
 	case h.Status.GetBlockedBy() != "":
