@@ -158,6 +158,20 @@ func TestPlainEscapesControlCharacters(t *testing.T) {
 	}
 }
 
+func TestConfigPrintsDurationsWithTheirUnit(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("GP_FETCHPRICEINTERVAL", "10")
+	t.Setenv("GP_CLOCKSKEW", "2.5")
+	t.Setenv("GP_ARCHIVE", "3d")
+	out := strings.Join(strings.Fields(expect(t, 0, "GP_ARCHIVE", "", "", "config")), " ")
+	for _, want := range []string{"INTERVAL 10s ", "CLOCKSKEW 2.5s ", "ARCHIVE 3d ", "PERIOD 30s ", "SIGNERCOUNT 3 "} {
+		if !strings.Contains(out, want) {
+			t.Errorf("got %q, want %q in it", out, want)
+		}
+	}
+	expect(t, 0, `"GP_FETCHPRICEINTERVAL":"10"`, "", "", "config", "--json") // programs read this
+}
+
 func TestConfigHidesPasswordsAndReportsBadSettings(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("GP_DATABASEURL", "postgres://node:secret@db/prices")

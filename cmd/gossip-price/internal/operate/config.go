@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -48,7 +49,7 @@ settings are invalid, list the errors and exit with code 1.`,
 		var text strings.Builder
 		var lines [][]string
 		for _, s := range cfg.Values() {
-			lines = append(lines, []string{s.Name, s.Value})
+			lines = append(lines, []string{s.Name, withUnit(s)})
 			if s.File != "" {
 				lines = append(lines, []string{s.Name + config.FileSuffix, s.File})
 			}
@@ -62,4 +63,13 @@ settings are invalid, list the errors and exit with code 1.`,
 		return err
 	}
 	return c
+}
+
+// withUnit returns a setting's value, and adds the unit to a duration that was given as a number of seconds.
+func withUnit(s config.Setting) string {
+	_, err := time.ParseDuration(s.Default) // every duration has a default
+	if isNumber := strings.Trim(s.Value, "+.0123456789") == ""; err == nil && isNumber {
+		return s.Value + "s"
+	}
+	return s.Value
 }
