@@ -26,6 +26,8 @@ COPY --from=build /out/gossip-price /gossip-price
 COPY --from=build --chown=10001:10001 /out/data /data
 USER 10001:10001
 ENV GP_DATADIR=/data
+# Docker's default PATH plus /, so that `docker exec CONTAINER gossip-price status` works.
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/
 WORKDIR /data
 EXPOSE 8000 9000
 # Older Compose files start no node until the bootstrap node is healthy, so the first check must come soon.

@@ -9,6 +9,7 @@
 x-settings: &settings
   GP_NETWORK: ${GP_NETWORK:-}
   GP_NETWORKKEY: ${GP_NETWORKKEY:-}
+  # The accounts of node1 to node4. The program shows these public accounts under those names.
   GP_SIGNERS: ${GP_SIGNERS:-0x70997970C51812dc3A010C7d01b50e0d17dc79C8,0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC,0x90F79bf6EB2c4f870365E785982E1f101E93b906,0x15d34AAf54267DB7D7c367839AAf71A00a2C6A65}
   GP_MINIMUMSIGNERCOUNT: ${GP_MINIMUMSIGNERCOUNT:-}
   GP_ROSTERFILE: ${GP_ROSTERFILE:-}
@@ -45,6 +46,7 @@ x-node-settings: &node-settings
   GP_DATABASEURL: *node-database-url
 
 x-app: &app
+  # No pull_policy: with "never", `up --no-deps node1` would not pull a remote GOSSIP_PRICE_IMAGE.
   image: ${GOSSIP_PRICE_IMAGE:-gossip-price:local}
   read_only: true
   cap_drop: [ALL]
@@ -77,6 +79,7 @@ services:
     mem_limit: ${DB_MEMORY:-1g}
     environment:
       PGDATA: /var/lib/postgresql/data # the default differs between image versions
+      PGDATABASE: gossip_price # the database that psql opens
       POSTGRES_DB: gossip_price
       POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:-development} # used in a URL, so letters and digits only
     ports: ["127.0.0.1:${DB_PORT:-15432}:5432"]

@@ -31,7 +31,7 @@ follow() {
   SHELL=$(command -v bash) script --quiet --return --command "set -e; stty rows 50; $(block "$1" "$2")" /dev/null </dev/null
 }
 
-sql() { docker-compose exec -T db psql -U postgres -d gossip_price -At -c "$1" </dev/null | tr -d '\r'; }
+sql() { docker-compose exec -T db psql -U postgres -At -c "$1" </dev/null | tr -d '\r'; }
 rows_reach() { [ "$(sql "SELECT count(*) FROM prices ${2:-}" || echo 0)" -ge "$1" ]; }
 healthy() { [ "$(docker inspect -f '{{.State.Health.Status}}' "$(docker-compose ps -q "$1")")" = healthy ]; }
 docker_responds() { docker info >/dev/null 2>&1; }
@@ -71,7 +71,7 @@ base_images() {
 
 # verify_rows checks every stored row in a container without a network, a database or settings.
 verify_rows() {
-  follow docs/guides/prices.md 'docker-compose exec -T node1 /gossip-price config' >&2
+  follow docs/guides/prices.md 'docker-compose exec -T node1 gossip-price config' >&2
   docker-compose exec -T node1 /gossip-price prices --json --all </dev/null |
     docker run --rm -i --network none "$GOSSIP_PRICE_IMAGE" verify --signers "$(cat roster.txt)" --quorum "$QUORUM" |
     tail -n 2 >&2
@@ -181,7 +181,7 @@ change_members() {
   since=$(sed -n 's/.* from=\([^ ]*\) # node5/\1/p' roster.txt)
   wait_for $((60 + ROWS_WAIT)) "node5 signs" rows_reach 2 "WHERE round_time >= '$since'"
   [ "$(starts bootstrap node2 node3)" = "$before" ] || die "the change restarted a node"
-  docker-compose exec -T node5 /gossip-price prices --json --all </dev/null |
+  docker-compose exec -T node5 gossip-price prices --json --all </dev/null |
     gossip-price verify --signers roster.txt --network acme | tail -n 2 >&2
 }
 
@@ -218,7 +218,8 @@ main() {
   docker rmi --force "$GOSSIP_PRICE_IMAGE" >/dev/null 2>&1 || true # left over from an earlier run
   started=yes
   base_images
-  follow README.md 'docker-compose up -d' >&2
+  follow docs/guides/compose.md "printf '%s\n' COMPOSE_PROFILES=offline" >&2 # a plain up must build the image
+  follow README.md 'docker-compose build' >&2
   block docs/guides/compose.md services: >docker-compose.override.yaml
   follow docs/guides/compose.md GP_FETCHPRICEINTERVAL=10s >&2
   printf 'GP_%s\n' FETCHPRICEINTERVAL=10s SETTLEPERIOD=5s FLUSHINTERVAL=5s >>.env # for the remaining steps
@@ -226,6 +227,8 @@ main() {
     die "the image reports the wrong version"
   wait_for "$ROWS_WAIT" "there are rows" rows_reach 3
   follow README.md 'docker-compose exec db psql' | grep ETH-USD >&2
+  follow README.md 'docker-compose exec node1' | grep 'node4 ' >&2
+  follow docs/guides/compose.md "docker-compose exec db psql -U postgres -P" | grep -i 'Merkle proof' >&2
   check_failed_upgrade
   follow docs/guides/compose.md 'docker-compose build' >&2
   follow docs/guides/compose.md 'docker-compose -f' >&2

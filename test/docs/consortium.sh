@@ -114,7 +114,7 @@ rows() {
   if uses_systemd "$1"; then
     as "$1" 'gossip-price prices --all --json --network acme --database sqlite:data/prices.db'
   else
-    as "$1" "docker-compose exec -T db psql -U postgres gossip_price -Atc 'SELECT row_to_json(p) FROM prices p' </dev/null"
+    as "$1" "docker-compose exec -T db psql -U postgres -Atc 'SELECT row_to_json(p) FROM prices p' </dev/null"
   fi
 }
 

@@ -34,7 +34,9 @@ services:
     tmpfs: ["/var/run/postgresql:mode=3777", /tmp]
     mem_limit: ${DB_MEMORY:-1g}
     env_file: [db.env]
-    environment: {PGDATA: /var/lib/postgresql/data} # the default differs between image versions
+    environment:
+      PGDATA: /var/lib/postgresql/data # the default differs between image versions
+      PGDATABASE: gossip_price # the database that psql opens
     volumes: ["db:/var/lib/postgresql/data"]
     logging: *logging
     healthcheck: # uses TCP, because the server listens only on its Unix socket during initialization

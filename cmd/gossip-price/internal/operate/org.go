@@ -160,8 +160,8 @@ func printOrg(env *cli.Env, o org.Organisation) error {
 	verify := fmt.Sprintf("%s verify --signers %s --quorum %d", cli.CalledAs(), signers, o.Quorum)
 	_, err := fmt.Fprintf(env.Stdout, `
 Start the nodes:  %s up -d
-List prices:      %[1]s exec node1 /gossip-price prices
-Verify prices:    %[1]s exec -T node1 /gossip-price prices --all --json | %s
+List prices:      %[1]s exec node1 gossip-price prices
+Verify prices:    %[1]s exec -T node1 gossip-price prices --all --json | %s
 
 Back up the .env files: they contain the only copy of the keys and passwords.
 See README.txt for which files are secret, and how to run on separate machines.

@@ -73,6 +73,7 @@ services:
     mem_limit: ${DB_MEMORY:-1g}
     environment:
       PGDATA: /var/lib/postgresql/data # the default differs between image versions
+      PGDATABASE: gossip_price # the database that psql opens
       POSTGRES_DB: gossip_price
       POSTGRES_PASSWORD: "${DB_OWNER_PASSWORD}"
     volumes: ["db:/var/lib/postgresql/data"]
