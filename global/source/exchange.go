@@ -25,7 +25,7 @@ type Exchange struct {
 	Address string            // base URL
 	Quotes  string            // supported quote currencies, separated by spaces; empty means any
 	Names   map[string]string // the exchange's own names for symbols, where they differ
-	Unknown string            // regular expression that matches the response for an unlisted pair
+	Unknown string            // regular expression that matches the JSON response for an unlisted pair
 	One     Call              // the call for a single pair
 	All     Call              // the bulk call for all pairs (or all in one quote currency); may be zero
 	Limit   Limit             // rate limit shared by both calls; zero if unknown
@@ -33,6 +33,9 @@ type Exchange struct {
 	// checked.
 	Commercial string
 
+	// unknownText is set if the exchange also reports an unlisted pair in plain text, with status 404. The text follows
+	// the pair's name, and must be too specific to appear in a proxy's error page.
+	unknownText string
 	// selection is set if the bulk call can be limited to some pairs.
 	selection selection
 	// renamed is for assets that the exchange lists under another symbol, even in {Base} and {Quote}.
@@ -133,11 +136,12 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			},
 		},
 		{
-			Name:    "gemini",
-			Address: "https://api.gemini.com",
-			Quotes:  allQuotes,
-			Unknown: "symbol",
-			Limit:   Limit{Requests: 120, Per: time.Minute},
+			Name:        "gemini",
+			Address:     "https://api.gemini.com",
+			Quotes:      allQuotes,
+			Unknown:     "symbol",
+			unknownText: "does not have available data yet",
+			Limit:       Limit{Requests: 120, Per: time.Minute},
 			One: Call{
 				Get:    "/v1/pubticker/{base}{quote}",
 				Answer: `{"bid":"{BID}","ask":"{ASK}","volume":{"timestamp":"{TIME}"}}`,

@@ -68,6 +68,13 @@ var responses = map[string][]struct {
 		{200, `{"bid":"3280.00","ask":"3280.50","volume":{"timestamp":1790000000000}}`, "stale price from 2026-"},
 		{400, `{"result":"error","reason":"Bad Request","message":"Supplied value 'ethusd' is not a valid symbol."}`, unknown},
 		{400, `{"result":"error","reason":"InvalidSymbol","message":"Received unsupported symbol 'ethusd'"}`, unknown},
+		{404, `'ethusd' does not have available data yet`, unknown},
+		{404, "'ETHUSD' does not have available data yet\n", unknown},
+		{503, `'ethusd' does not have available data yet`, "status 503"},
+		{404, "404 page not found\n", "status 404"}, // this and the next three are from a proxy
+		{404, `no route for /v1/pubticker/:symbol`, "status 404"},
+		{404, `<html><svg><symbol id="logo"/></svg>/v1/pubticker/ethusd not found</html>`, "status 404"},
+		{404, ``, "status 404"},
 		{429, `{"result":"error","reason":"RateLimit"}`, "status 429"},
 		{503, `{"result":"error","message":"The symbol service is down"}`, "status 503"},
 	},

@@ -114,6 +114,10 @@ func (r *Replay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	case fault.Status != 0:
 		w.WriteHeader(fault.Status)
 		response = nil
+	case response == nil && exchange.unknownText != "":
+		symbol := path[strings.LastIndexByte(path, '/')+1:]
+		http.Error(w, fmt.Sprintf("'%s' %s", symbol, exchange.unknownText), http.StatusNotFound)
+		return
 	case response == nil:
 		w.WriteHeader(http.StatusBadRequest)
 		response = exchange.Unknown

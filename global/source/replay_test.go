@@ -54,6 +54,16 @@ func TestReplayServesEachRowInALoop(t *testing.T) {
 	}
 }
 
+func TestReplayReportsAnUnlistedPairAsGeminiDoes(t *testing.T) {
+	t.Parallel()
+	w := httptest.NewRecorder()
+	newSources(t, "ETH-USD").ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/gemini/v1/pubticker/adausd", nil))
+	const want = "'adausd' does not have available data yet\n"
+	if w.Code != http.StatusNotFound || w.Body.String() != want {
+		t.Errorf("got %d %q, want 404 %q", w.Code, w.Body, want)
+	}
+}
+
 // One source reports a wrong price, one hangs and one returns an error. The fourth still provides the price.
 func TestReplayInjectsFaultsPerSource(t *testing.T) {
 	t.Parallel()

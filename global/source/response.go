@@ -45,13 +45,15 @@ func (e *Exchange) parseResponse(
 		return results, nil
 	case !hasPair && root != nil && e.isUnknownPair(&r.listings[0].ticker, status, body):
 		return results, nil
+	case !hasPair && status == http.StatusNotFound && e.unknownText != "" && bytes.Contains(body, []byte(e.unknownText)):
+		return results, nil
 	case status != http.StatusOK:
 		return nil, statusError(status)
 	}
 	return nil, newServerFault("no prices in response %.100q", body)
 }
 
-// isUnknownPair reports whether a response means that the exchange does not list the pair. The status alone
+// isUnknownPair reports whether a JSON response means that the exchange does not list the pair. The status alone
 // is not enough, because some exchanges report this with 200 and others with 500.
 func (e *Exchange) isUnknownPair(t *ticker, status int, body []byte) bool {
 	if status == http.StatusTooManyRequests || status > http.StatusInternalServerError {
