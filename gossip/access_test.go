@@ -118,6 +118,17 @@ func TestWrongNetworkKeyIsLogged(t *testing.T) {
 	eventually(t, "the hint", func() bool { return strings.Contains(b.log.String(), "use the same network key") })
 }
 
+// The name has an empty label, so its lookup fails without a name server.
+func TestUnresolvedBootstrapNameIsLogged(t *testing.T) {
+	t.Parallel()
+	boot := peer.AddrInfo{ID: idOf(t, newKey(t)), Addrs: addrs("/dns/boot..test/tcp/8000")}
+	n := start(t, gossip.HostConfig{}, gossip.Config{Bootstrap: []peer.AddrInfo{boot}})
+	eventually(t, "the warning", func() bool { return strings.Contains(n.log.String(), "bootstrap node unreachable") })
+	if log := n.log.String(); !strings.Contains(log, "boot..test") {
+		t.Errorf("got the log %q, want it to name boot..test", log)
+	}
+}
+
 func TestNewHostRejectsWrongNetworkKeyLength(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{0, 31} {

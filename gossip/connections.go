@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
+	"github.com/multiformats/go-multiaddr"
 
 	"github.com/gossip-price/gossip-price/global"
 )
@@ -192,7 +195,7 @@ func (n *Network) redial(ctx context.Context, info peer.AddrInfo) {
 func (n *Network) dial(ctx context.Context, info peer.AddrInfo) error {
 	// Forcing a direct dial bypasses libp2p's backoff of up to five minutes. peerStore has its own backoff.
 	if err := n.host.Connect(network.WithForceDirectDial(ctx, "redial"), info); err != nil {
-		return withKeyHint(err)
+		return explainDialError(err, info.Addrs)
 	}
 	// When a peer rejects this node, the dial succeeds and the peer then closes the connection.
 	if n.host.Network().Connectedness(info.ID) != network.Connected {
@@ -202,6 +205,28 @@ func (n *Network) dial(ctx context.Context, info peer.AddrInfo) error {
 		return whyNotServing(n.host, info.ID, n.name)
 	}
 	return nil
+}
+
+// explainDialError adds what libp2p leaves out. Its error lists only the addresses that it finished dialing, and
+// doesn't mention a failed DNS lookup.
+func explainDialError(err error, addrs []multiaddr.Multiaddr) error {
+	if dial, ok := errors.AsType[*swarm.DialError](err); ok && len(dial.DialErrors) > 0 {
+		return withKeyHint(err)
+	}
+	if names := hostNames(addrs); len(names) > 0 && errors.Is(err, swarm.ErrNoGoodAddresses) {
+		return &net.DNSError{Name: strings.Join(names, ", "), Err: "the host name can't be resolved", UnwrapErr: err}
+	}
+	return fmt.Errorf("%s: %w", addrs, withKeyHint(err))
+}
+
+// hostNames returns the distinct DNS names in addrs.
+func hostNames(addrs []multiaddr.Multiaddr) (names []string) {
+	for _, part := range slices.Concat(addrs...) {
+		if strings.HasPrefix(part.Protocol().Name, "dns") && !slices.Contains(names, part.Value()) {
+			names = append(names, part.Value())
+		}
+	}
+	return names
 }
 
 // withKeyHint adds a hint to errors from the start of the handshake, which usually mean that the network keys

@@ -34,7 +34,7 @@ func Probe(ctx context.Context, h host.Host, info peer.AddrInfo, name string) (m
 	}
 	defer events.Close()
 	if err := h.Connect(network.WithForceDirectDial(ctx, "probe"), info); err != nil {
-		return nil, fmt.Errorf("connect: %w", withKeyHint(err))
+		return nil, fmt.Errorf("connect: %w", explainDialError(err, info.Addrs))
 	}
 	identified, ok := findIdentification(events, info.ID)
 	if !ok {
