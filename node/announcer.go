@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/offline"
 )
 
 // EventKind identifies the type of an Event.
@@ -58,6 +59,9 @@ func (a *announcer) announceObserved(f fetchResult) (missing []price.Pair) {
 	before := len(a.history.Halts())
 	a.history.Fetched(f.attempt, f.responses)
 	result := health.SourceOf(&a.policy, a.now(), f.pairs, f.responses, f.err)
+	if result.Err != nil && offline.WouldHelp(&a.cfg, f.responses) && !a.hasHadPrice() {
+		result.Err = offline.Error{Err: result.Err}
+	}
 	a.lastFetch.recordFetch(f, result)
 	a.lastFetch.recordQuotes(f.quotes)
 
@@ -78,6 +82,11 @@ func (a *announcer) announceObserved(f fetchResult) (missing []price.Pair) {
 		a.emit(Event{Kind: Observed, Attempt: f.attempt, Quotes: f.quotes})
 	}
 	return result.Missing
+}
+
+// hasHadPrice reports whether the node has fetched a price since it started, or knows of a signed one.
+func (a *announcer) hasHadPrice() bool {
+	return a.lastFetch.everPriced.Load() || a.restored != 0 || len(a.history.LastRounds()) > 0
 }
 
 // announceEnded records attempts that have ended.

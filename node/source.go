@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/store"
@@ -14,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/offline"
 )
 
 // Source provides a node's prices. Fetch calls found once per pair, never concurrently, with a quote that has
@@ -80,7 +82,8 @@ func Market(
 
 // fetchStatus holds the result of the latest fetch for the health checks.
 type fetchStatus struct {
-	log *slog.Logger
+	log        *slog.Logger
+	everPriced atomic.Bool // a fetch has returned a price since the node started
 
 	mu        sync.Mutex // guards the fields below
 	last      health.Source
@@ -128,6 +131,9 @@ func (s *fetchStatus) recordRequest(name string, err error) {
 
 // recordFetch records the result of a fetch, and logs any missing prices.
 func (s *fetchStatus) recordFetch(f fetchResult, result health.Source) {
+	if result.Prices > 0 {
+		s.everPriced.Store(true)
+	}
 	s.mu.Lock()
 	before := s.last
 	if f.attempt.Number > 0 || len(f.responses) == 0 { // assume that demo mode hasn't changed
@@ -143,8 +149,13 @@ func (s *fetchStatus) recordFetch(f fetchResult, result health.Source) {
 	if len(before.Missing) > 0 { // warn only the first time
 		log = s.log.Debug
 	}
-	log("prices missing", "missing", len(result.Missing), "first", result.Missing[0],
-		"round_time", roundTime(f.attempt.Round), "err", result.Err)
+	fields := []any{
+		"missing", len(result.Missing), "first", result.Missing[0], "round_time", roundTime(f.attempt.Round), "err", result.Err,
+	}
+	if err, ok := errors.AsType[offline.Error](result.Err); ok {
+		fields = append(fields, "remedy", "Check this machine's internet access. "+err.Remedy())
+	}
+	log("prices missing", fields...)
 }
 
 // keepMissing carries over pairs that had no price before and weren't part of this fetch. An overloaded node

@@ -173,3 +173,13 @@ func TestFewerPairsAreAdvisedOnlyIfTheSourceResponds(t *testing.T) {
 		}
 	}
 }
+
+// Cloud machines that dial the bootstrap node's public address connect to it, but can't discover each other.
+func TestNodeWithoutPeersNamesTheExternalAddress(t *testing.T) {
+	t.Parallel()
+	s := healthySnapshot()
+	s.Peers = 0
+	if c := health.Judge("peers", s); !strings.Contains(c.Remedy, "GP_EXTERNALADDR") {
+		t.Errorf("got the remedy %q, want it to name GP_EXTERNALADDR", c.Remedy)
+	}
+}

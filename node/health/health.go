@@ -166,7 +166,7 @@ type quoteError struct {
 
 func (e *quoteError) Error() string { return e.responses }
 
-// remediable is an error from package source that may know its own remedy.
+// remediable is an error from a fetch that may know its own remedy.
 type remediable interface {
 	error
 	Remedy() string

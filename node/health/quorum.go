@@ -102,7 +102,9 @@ func checkPeers(s *Snapshot) result {
 		return ok("%s connected", global.Plural(s.Peers, "peer"))
 	}
 	return blameKnownCause(s, failing("no peers are connected").withRemedy(
-		"Check that the other nodes are running. If they are, stop this node and run 'gossip-price doctor' "+
+		"Check that the other nodes are running. If they connect to the bootstrap node but not to each other, "+
+			"set each node's GP_EXTERNALADDR to its public address, or use the bootstrap node's private address. "+
+			"Otherwise, stop this node and run 'gossip-price doctor' "+
 			"to test GP_BOOTSTRAPADDR, GP_NETWORK, GP_NETWORKKEY and GP_SIGNERS."))
 }
 
@@ -294,6 +296,9 @@ func explainMissing(source *Source) (cause, remedy string) {
 	}
 	if err, isQuote := errors.AsType[*quoteError](source.Err); isQuote {
 		remedy = err.remedy
+		if wrapper, hasAdvice := errors.AsType[remediable](source.Err); hasAdvice {
+			remedy += " " + wrapper.Remedy()
+		}
 		if len(source.Missing) > 1 { // the other pairs may have other sources
 			cause = fmt.Sprintf("for %s, ", source.Missing[0])
 		}

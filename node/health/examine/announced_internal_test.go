@@ -29,3 +29,24 @@ func TestPublicAddressIsComparedOnlyWithinItsIPVersion(t *testing.T) {
 		}
 	}
 }
+
+// A bootstrap node ignores the private addresses of a node that connects from a public one. libp2p counts the reserved
+// range 192.0.0.64/26 as public, unlike the documentation ranges.
+func TestPrivateBootstrapAddressIsSuggestedOnlyIfItCanHelp(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		announced, seen string
+		want            bool
+	}{
+		{"10.0.0.1", "192.0.0.65", true},
+		{"172.17.0.2", "10.0.0.1", false},
+		{"192.0.0.66", "192.0.0.65", false},
+		{"127.0.0.1", "192.0.0.65", false},
+	} {
+		at := func(ip string) multiaddr.Multiaddr { return multiaddr.StringCast("/ip4/" + ip + "/tcp/8000") }
+		got := compareWithSeen([]multiaddr.Multiaddr{at(test.announced)}, []probe{{seenAt: at(test.seen)}})[0]
+		if !strings.Contains(got.Remedy, "GP_EXTERNALADDR") || strings.Contains(got.Remedy, "GP_BOOTSTRAPADDR") != test.want {
+			t.Errorf("%+v: got the remedy %q, want GP_EXTERNALADDR, and GP_BOOTSTRAPADDR only if wanted", test, got.Remedy)
+		}
+	}
+}

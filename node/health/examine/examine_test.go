@@ -408,6 +408,26 @@ func TestRemedyForProtocolMismatchIsToUpgrade(t *testing.T) {
 	}
 }
 
+// The name has an empty label, so its lookup fails without a name server.
+func TestUnreachableBootstrapNodeIsNamedByItsAddress(t *testing.T) {
+	t.Parallel()
+	_, port, _ := strings.Cut(closedAddress(t), ":")
+	for address, want := range map[string]struct{ detail, remedy string }{
+		"/dns/boot..test/tcp/8000":    {"boot..test…resolve", "DNS"},
+		"/dns6/boot..test/tcp/8000":   {"boot..test…resolve", "DNS"},
+		"/dnsaddr/boot..test":         {"boot..test…resolve", "DNS"},
+		"/dns4/localhost/tcp/" + port: {"127.0.0.1…refused", "is running"},
+		"/ip4/0.0.0.0/tcp/" + port:    {"0.0.0.0", "is running"},
+	} {
+		cfg := validConfig(t)
+		cfg.BootstrapAddr[0].Addrs = []multiaddr.Multiaddr{multiaddr.StringCast(address)}
+		c := run(t, cfg)["bootstrap"]
+		if c.State != failing || !message.Mentions(c.Detail, want.detail) || !message.Mentions(c.Remedy, want.remedy) {
+			t.Errorf("%s: got %+v, want a failure with %+v", address, c, want)
+		}
+	}
+}
+
 // If the node is already running, doctor reports its state and accepts that it holds the ports. A node with
 // another key at the same address is a port conflict.
 func TestDoctorRecognizesItsRunningNode(t *testing.T) {

@@ -118,6 +118,10 @@ func explainFailure(err error, label string) (reason, remedy string) {
 		}
 		return foreign.About(label), "Upgrade all nodes to the same version."
 	}
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
+		return lookup.Error(), "Check the host name in GP_BOOTSTRAPADDR, its DNS record, and this machine's DNS settings. " +
+			"A container's name resolves only while it is running."
+	}
 	_, reason, _ = strings.Cut(err.Error(), "all dials failed") // after the peer ID, one line per address
 	reason = strings.Join(strings.Fields(cmp.Or(reason, err.Error())), " ")
 	if errors.Is(err, gossip.ErrDropped) {
@@ -240,7 +244,14 @@ func compareWithSeen(announced []multiaddr.Multiaddr, probes []probe) []health.C
 			return strings.HasPrefix(a.String(), ip.String()+"/") || strings.HasPrefix(a.String(), "/dns")
 		}
 		if !slices.ContainsFunc(announced, mayMatch) {
-			return warned("announced", "this node announces %s, but a bootstrap node sees it at %s", announced, ip)
+			check := warned("announced", "this node announces %s, but a bootstrap node sees it at %s", announced, ip)
+			if isHidden(announced, p.seenAt) {
+				return withAdvice(check,
+					"The bootstrap node doesn't pass on this node's private address, so peers can't discover it.",
+					"Set GP_EXTERNALADDR to this node's public address and port. If all nodes share a private network, "+
+						"you can use the bootstrap node's private address in GP_BOOTSTRAPADDR instead.")
+			}
+			return check
 		}
 		compared = true
 	}
@@ -248,6 +259,13 @@ func compareWithSeen(announced []multiaddr.Multiaddr, probes []probe) []health.C
 		return passed("announced", "this node announces %s (comparison with its observed address not tried)", announced)
 	}
 	return passed("announced", "this node announces %s", announced)
+}
+
+// isHidden reports whether the node is reachable on a private network, but can't be discovered there. libp2p ignores
+// the private addresses of a peer that connects from a public one.
+func isHidden(announced []multiaddr.Multiaddr, seenAt multiaddr.Multiaddr) bool {
+	outer := slices.DeleteFunc(slices.Clone(announced), manet.IsIPLoopback)
+	return manet.IsPublicAddr(seenAt) && len(outer) > 0 && !slices.ContainsFunc(outer, manet.IsPublicAddr)
 }
 
 // announcesOtherFamily reports whether the node was seen over IPv6 but announces only IPv4, or vice versa. On

@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net/http"
+	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -14,8 +17,10 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
+	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/offline"
 )
 
 // checkSources fetches all pairs once, and lists each source's response.
@@ -36,6 +41,9 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 		culprit = missing[0]
 		check.Detail = "no price for " + health.Named(missing, ", ")
 		check.Remedy = cmp.Or(suggest(ctx, market, quotes), check.Remedy)
+		if offline.WouldHelp(&e.cfg, quotes) && e.isNewNode(ctx) {
+			check.Remedy += "\n" + offline.Hint
+		}
 	} else if i := slices.IndexFunc(quotes, func(q price.Quote) bool { return errors.Is(q.Err, price.ErrHalted) }); i >= 0 {
 		culprit = quotes[i].Pair
 		// A typo in halt_if looks the same as a closed market, and only the operator can tell them apart.
@@ -59,6 +67,20 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 		warnings = []health.Check{few}
 	}
 	return append([]health.Check{check, health.Judge("live_prices", snapshot)}, warnings...)
+}
+
+// isNewNode reports whether the node has never started, or is running with neither a fetched nor a stored price.
+func (e *examination) isNewNode(ctx context.Context) bool {
+	if e.running == nil {
+		_, err := os.Stat(e.cfg.JournalPath())
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	if !slices.ContainsFunc(e.running, func(c health.Check) bool { return c.Name == "price" && c.State == health.Failing }) {
+		return false
+	}
+	var stored struct{ Prices []struct{} }
+	err := api.NewClient(e.cfg.APIAddr).Get(ctx, "/v1/prices", url.Values{"limit": {"1"}}, &stored)
+	return err == nil && len(stored.Prices) == 0
 }
 
 // listResponses returns lines with each source's response for the culprit of a problem, and for the other pairs.
