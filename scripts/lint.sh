@@ -19,12 +19,13 @@ check_format() {
   [ -z "$unformatted" ] || die "these files need formatting (go tool -modfile=scripts/tools/go.mod gofumpt -w FILE): $unformatted"
 }
 
-# check_deploy validates the Prometheus and Alertmanager configuration, and runs the alert rules' unit tests.
+# check_deploy validates the Prometheus and Alertmanager configuration, and tests the alert rules and the dashboard.
 check_deploy() {
   local config=deploy/alertmanager/alertmanager.yml route
   need_monitoring
   promtool check config deploy/prometheus/prometheus.yml
   promtool test rules deploy/prometheus/*_test.yml
+  go test -tags slow -vet=off -count 1 ./test/grafana
   amtool check-config "$config"
   for route in critical=night warning=day info=nobody; do
     amtool config routes test --config.file="$config" --verify.receivers="${route#*=}" "severity=${route%=*}"
