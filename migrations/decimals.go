@@ -24,7 +24,7 @@ var priceColumns = []string{"price", "lowest", "highest"}
 
 // keepDecimals preserves price columns of fixedType. Converting them rewrites the whole table, so the owner
 // chooses when that happens.
-func keepDecimals(current, wanted *schema.Table) {
+func (m *migration) keepDecimals(current, wanted *schema.Table) {
 	fixed := 0
 	for _, name := range priceColumns {
 		stored, exists := current.Column(name)
@@ -36,6 +36,9 @@ func keepDecimals(current, wanted *schema.Table) {
 			continue
 		}
 		column, _ := wanted.Column(name)
+		if edited, err := postgres.FormatType(column.Type.Type); err == nil && edited != "numeric" && edited != fixedType {
+			m.warnIgnored("column "+name+" of table prices", "ALTER TABLE prices ALTER COLUMN "+name+" TYPE "+edited)
+		}
 		column.Type.Type = stored.Type.Type
 		fixed++
 	}

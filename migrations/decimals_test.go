@@ -125,10 +125,10 @@ func insertPrice(t *testing.T, address string) {
 func decimalsReleasedTableKept(t *testing.T, address string) {
 	createReleased(t, address)
 	before := describeSchema(t, address)
-	if statements := apply(t, address); len(statements) != 2 {
+	if statements := withoutComments(apply(t, address)); len(statements) != 2 {
 		t.Errorf("ran %q, want only the vacuum settings and the index for candles", statements)
 	}
-	do(t, address, "DROP INDEX prices_candles; "+
+	do(t, address, "DROP INDEX prices_candles; DELETE FROM pg_description WHERE objoid IN ('prices'::regclass, 'price_store'::regclass); "+
 		"ALTER TABLE prices RESET (autovacuum_vacuum_insert_scale_factor, autovacuum_vacuum_insert_threshold)")
 	if after := describeSchema(t, address); after != before {
 		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)

@@ -144,34 +144,42 @@ func (m *migration) fillTable(ctx context.Context, table *schema.Table, added []
 		"ALTER TABLE "+name+" "+strings.Join(columns, ", "), "ALTER TABLE "+name+" "+strings.Join(values, ", "))
 }
 
-// fillInserts creates the triggers that fill columns in rows inserted by older nodes. Like check constraints,
-// the triggers are compared by name only.
+// fillExpression finds the expression in the body of a trigger function that fillInserts created.
+var fillExpression = regexp.MustCompile(`(?s)SELECT \((.*)\) INTO NEW\.`)
+
+// fillInserts creates the triggers that fill columns in rows inserted by older nodes. It warns about an existing
+// trigger with another expression.
 func (m *migration) fillInserts(ctx context.Context, schemaName string, fills []fill) error {
-	const query = "SELECT tgname FROM pg_trigger WHERE tgrelid = $1::regclass AND tgname = $2"
+	const query = `SELECT prosrc FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
+		WHERE tgrelid = $1::regclass AND tgname = $2`
 	for _, f := range fills {
-		// Expressions in schema.hcl refer to columns without the "NEW." prefix, so the function evaluates them in
-		// a SELECT over the new row.
 		trigger := f.table + "_fill_" + f.column
-		found, err := m.queryStrings(ctx, query, f.table, trigger)
-		if err != nil {
-			return fmt.Errorf("look up trigger %s: %w", trigger, err)
-		}
-		if len(found) > 0 {
-			continue
-		}
 		table := pgx.Identifier{schemaName, f.table}.Sanitize()
 		function := pgx.Identifier{schemaName, trigger}.Sanitize()
 		column := pgx.Identifier{f.column}.Sanitize()
-		for _, statement := range []string{
-			fmt.Sprintf("CREATE OR REPLACE FUNCTION %s() RETURNS trigger LANGUAGE plpgsql AS $fill$\n"+
-				"BEGIN\n  SELECT (%s) INTO NEW.%s FROM (SELECT NEW.*) AS new_row;\n  RETURN NEW;\nEND $fill$",
-				function, f.expression, column),
-			fmt.Sprintf("CREATE TRIGGER %s BEFORE INSERT ON %s FOR EACH ROW WHEN (NEW.%s IS NULL) "+
-				"EXECUTE FUNCTION %s()", pgx.Identifier{trigger}.Sanitize(), table, column, function),
-		} {
-			if err := m.run(ctx, statement); err != nil {
+		// Expressions in schema.hcl refer to columns without the "NEW." prefix, so the function evaluates them in
+		// a SELECT over the new row.
+		createFunction := fmt.Sprintf("CREATE OR REPLACE FUNCTION %s() RETURNS trigger LANGUAGE plpgsql AS $fill$\n"+
+			"BEGIN\n  SELECT (%s) INTO NEW.%s FROM (SELECT NEW.*) AS new_row;\n  RETURN NEW;\nEND $fill$",
+			function, f.expression, column)
+		createTrigger := fmt.Sprintf("CREATE TRIGGER %s BEFORE INSERT ON %s FOR EACH ROW WHEN (NEW.%s IS NULL) "+
+			"EXECUTE FUNCTION %s()", pgx.Identifier{trigger}.Sanitize(), table, column, function)
+		bodies, err := m.queryStrings(ctx, query, table, trigger)
+		if err != nil {
+			return fmt.Errorf("look up trigger %s: %w", trigger, err)
+		}
+		if len(bodies) == 0 {
+			if err := m.runAll(ctx, createFunction, createTrigger); err != nil {
 				return err
 			}
+			continue
+		}
+		s := m.speller(schemaName, f.table)
+		if stored := fillExpression.FindStringSubmatch(bodies[0]); stored != nil && !s.same(ctx, stored[1], f.expression) {
+			m.warnIgnored("the fill of column "+f.column+" of table "+f.table, createFunction)
+		}
+		if s.err != nil {
+			return fmt.Errorf("compare trigger %s: %w", trigger, s.err)
 		}
 	}
 	return nil

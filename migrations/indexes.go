@@ -124,11 +124,12 @@ func isPooled(conn *sql.Conn, backend uint32) bool {
 	return announced != backend
 }
 
-// leafIndexes names each leaf table's part of the index $1, such as prices_2026_11_candles for prices_candles. The
-// columns built and valid are null if that part doesn't exist.
+// leafIndexes names each leaf table's part of the index $1, such as prices_2026_11_candles for prices_candles, or
+// prices_2026_11__eth for eth. The columns built and valid are null if that part doesn't exist.
 const leafIndexes = `WITH parts AS (
 	SELECT leaves.oid::regclass AS leaf, name, indexrelid::regclass AS built, indisvalid AS valid
-	FROM (` + leafTables + `) leaves CROSS JOIN replace($1, 'prices', left(relname, 48)) name
+	FROM (` + leafTables + `) leaves CROSS JOIN concat(CASE WHEN relname = 'prices' OR starts_with($1, 'prices')
+			THEN replace($1, 'prices', left(relname, 48)) ELSE left(relname, 48) || '__' || $1 END) name
 		LEFT JOIN pg_index ON indrelid = leaves.oid
 			AND indexrelid = to_regclass(format('%s.%I', relnamespace::regnamespace, name))
 ) `

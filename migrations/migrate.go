@@ -1,9 +1,9 @@
 // Package migrations applies the schema in schema.hcl to a Postgres database, using the Atlas library, and
 // creates the database role for nodes (see package grants).
 //
-// Migrations are additive. A change that would drop or alter an existing object is rejected, except for the
-// conversions that Options requests. Tables, columns, indexes and check constraints that the user has
-// added are left untouched.
+// Migrations are additive. Except for comments and the conversions that Options requests, an existing object is never
+// dropped or altered. If it differs from schema.hcl, that is a warning, or an error if it endangers the nodes' rows.
+// Tables, columns, indexes, check constraints and comments that the user has added are left untouched.
 package migrations
 
 import (
@@ -53,8 +53,9 @@ type Options struct {
 	PlanOnly  bool // report the statements without applying them
 	// Progress, if not nil, is called periodically during a long statement with the elapsed time.
 	Progress func(statement string, running time.Duration)
-	// OnNote, if not nil, is called with advice about a side effect of the statements, such as on backups. It is
-	// called before they are committed.
+	// OnNote, if not nil, is called with advice about a side effect of the statements, such as on backups, and with
+	// each part of schema.hcl that is not applied. The text starts with "note: " or "warning: ", respectively. OnNote is
+	// called before the statements are committed.
 	OnNote func(text string)
 
 	schema []byte // overrides schema.hcl in tests
@@ -125,7 +126,7 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 		return nil, err
 	}
 	if m.dry && m.addsColumns {
-		return append(m.ran, "-- indexes, privileges and conversions can be planned once the new columns exist"), nil
+		return append(m.ran, "-- indexes, comments, privileges and conversions can be planned once the new columns exist"), nil
 	}
 	if o.NodeURL != "" {
 		nodes.OnCreate = m.noteNewRole
@@ -146,11 +147,14 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if err := m.grantToNodes(ctx); err != nil {
 		return nil, err
 	}
+	if err := m.checkRepeatable(ctx, o.schema); err != nil {
+		return nil, err
+	}
 	return m.indexAndFinish(ctx, conn, o.PlanOnly)
 }
 
-// indexAndFinish adds the missing indexes and the vacuum settings that they need, ends the transaction, and returns
-// all statements.
+// indexAndFinish adds the missing indexes, the vacuum settings that they need, and the comments. It ends the
+// transaction, and returns all statements.
 func (m *migration) indexAndFinish(ctx context.Context, conn *sql.Conn, planOnly bool) ([]string, error) {
 	if err := m.tuneVacuum(ctx); err != nil {
 		return nil, err
@@ -159,6 +163,11 @@ func (m *migration) indexAndFinish(ctx context.Context, conn *sql.Conn, planOnly
 	if err != nil {
 		return nil, explainDeniedIndex(err)
 	}
+	indexComments, err := m.setComments(ctx, len(later) > 0)
+	if err != nil {
+		return nil, err
+	}
+	later = append(later, indexComments...)
 	if planOnly || len(later) == 0 {
 		return append(m.ran, later...), grants.AddPasswordHint(m.finish(planOnly), m.ran...)
 	}

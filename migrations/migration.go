@@ -22,9 +22,10 @@ type migration struct {
 	onNote   func(text string)
 	ran      []string
 
-	indexes     []index // those that migrateSchema left to addIndexes
-	addsColumns bool    // migrateSchema adds a column to an existing table
-	converted   bool    // a conversion has locked the table
+	indexes     []index   // those that migrateSchema left to addIndexes
+	comments    []comment // those that migrateSchema left to setComments
+	addsColumns bool      // migrateSchema adds a column to an existing table
+	converted   bool      // a conversion has locked the table
 }
 
 // run executes and records a statement.
@@ -56,6 +57,24 @@ func (m *migration) runAll(ctx context.Context, statements ...string) error {
 		}
 	}
 	return nil
+}
+
+// attempt runs a step that the server may reject. It then undoes the step, so that the transaction can continue, and
+// returns the server's error as failure.
+func (m *migration) attempt(ctx context.Context, step func() error) (failure *pgconn.PgError, err error) {
+	if _, err := m.tx.ExecContext(ctx, "SAVEPOINT attempt"); err != nil {
+		return nil, fmt.Errorf("create savepoint: %w", err)
+	}
+	end := "RELEASE attempt"
+	if err := step(); errors.As(err, &failure) {
+		end = "ROLLBACK TO attempt; " + end
+	} else if err != nil {
+		return nil, err
+	}
+	if _, err := m.tx.ExecContext(ctx, end); err != nil {
+		return nil, fmt.Errorf("release savepoint: %w", err)
+	}
+	return failure, nil
 }
 
 // explainLockTimeout adds the cause and the remedy to a lock timeout. Other errors are returned unchanged.

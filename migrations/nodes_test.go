@@ -80,7 +80,7 @@ func allRolesNewColumn(t *testing.T, owner, node string) {
 func allRolesNewTable(t *testing.T, owner, node string) {
 	migrate(t, owner, node)
 	do(t, owner, "DROP TABLE price_store")
-	if statements := migrate(t, owner, ""); !strings.HasPrefix(statements[len(statements)-1], "GRANT SELECT ON TABLE public.price_store TO ") {
+	if statements := withoutComments(migrate(t, owner, "")); !strings.HasPrefix(statements[len(statements)-1], "GRANT SELECT ON TABLE public.price_store TO ") {
 		t.Errorf("ran %q, want a final GRANT SELECT on price_store", statements)
 	}
 	upToDate(t, owner, node)

@@ -1,6 +1,9 @@
 package migrations
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+)
 
 // noteDumps reports that the migration partitions the table, or enables row-level security on a partition.
 func (m *migration) noteDumps() {
@@ -20,6 +23,18 @@ func (m *migration) noteNewRole(name string) {
 
 func (m *migration) note(text string) {
 	if m.onNote != nil {
-		m.onNote(text)
+		m.onNote("note: " + text)
+	}
+}
+
+// warnIgnored reports an object that differs from schema.hcl, and the statements that resolve that.
+func (m *migration) warnIgnored(object string, fix ...string) {
+	m.warn("%s differs from schema.hcl, and migrate left it alone; if this SQL is safe for your data, "+
+		"run it and then migrate again:\n%s;", object, strings.Join(fix, ";\n"))
+}
+
+func (m *migration) warn(format string, arguments ...any) {
+	if m.onNote != nil {
+		m.onNote("warning: " + fmt.Sprintf(format, arguments...))
 	}
 }

@@ -104,6 +104,7 @@ func roleCreated(t *testing.T, owner, node string) {
 		"GRANT SELECT, INSERT (" + filled + ") ON TABLE public.prices TO " + name,
 		"GRANT SELECT ON TABLE public.price_store TO " + name,
 	}
+	statements = withoutComments(statements)
 	statements = statements[:len(statements)-1] // the vacuum settings come last
 	if own := statements[len(statements)-len(want):]; !slices.Equal(own, want) {
 		t.Errorf("ran %q, want %q", own, want)

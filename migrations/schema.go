@@ -3,7 +3,6 @@ package migrations
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,6 +27,9 @@ func readSchema(text []byte) (*schema.Schema, []fill, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("read schema.hcl: %w", err)
 	}
+	for _, table := range wanted.Tables {
+		applyImplicitRules(table)
+	}
 	return &wanted, fills, nil
 }
 
@@ -49,10 +51,11 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 			"create the schema, or grant USAGE on it", user.String)
 	}
 	wanted.Name = name.String
+	m.comments = takeComments(wanted)
 	if m.indexes, err = m.missingIndexes(ctx, driver, wanted); err != nil {
 		return err
 	}
-	changes, err := additions(ctx, driver, wanted)
+	changes, err := m.additions(ctx, driver, wanted)
 	if err != nil {
 		return err
 	}
@@ -115,119 +118,6 @@ func (m *migration) ensureStoreID(ctx context.Context) error {
 		m.ran = append(m.ran, statement)
 	}
 	return nil
-}
-
-// additions returns the changes that bring the database to the wanted schema. It fails if any of them is not
-// additive.
-func additions(ctx context.Context, driver migrate.Driver, wanted *schema.Schema) ([]schema.Change, error) {
-	options := &schema.InspectOptions{Mode: schema.InspectTables}
-	for _, table := range wanted.Tables {
-		table.Schema = wanted
-		options.Tables = append(options.Tables, table.Name)
-	}
-	current, err := driver.InspectSchema(ctx, wanted.Name, options)
-	if err != nil {
-		return nil, fmt.Errorf("inspect schema %s: %w", wanted.Name, err)
-	}
-	prices, exists := current.Table("prices")
-	if exists {
-		if _, exists := prices.Column("proof"); !exists {
-			return nil, fmt.Errorf("%w: table prices belongs to another application (it has no proof column); "+
-				"give gossip-price its own database, or rename that table: ALTER TABLE prices RENAME TO other_prices",
-				ErrDestructive)
-		}
-		desired, _ := wanted.Table("prices")
-		keepPartitions(prices, desired)
-		keepExpressions(prices, desired)
-		keepDecimals(prices, desired)
-	}
-	changes, err := driver.SchemaDiff(current, wanted)
-	if err != nil {
-		return nil, fmt.Errorf("compare schemas: %w", err)
-	}
-	added, rejected := splitChanges(changes)
-	if len(rejected) > 0 {
-		statements, err := render(ctx, driver, rejected)
-		rejection := fmt.Errorf("%w: the database differs from the expected schema, and migrate does not drop or "+
-			"alter existing objects; check that this is the latest gossip-price, and then, if this SQL is safe "+
-			"for your data, run it yourself and retry:\n%s",
-			ErrDestructive, strings.Join(statements, ";\n"))
-		return nil, errors.Join(rejection, err)
-	}
-	return added, nil
-}
-
-// keepPartitions preserves the table's partitioning and its primary key, as long as that contains id. Postgres and
-// TimescaleDB both require the key to include the partitioning column.
-func keepPartitions(current, wanted *schema.Table) {
-	if current.PrimaryKey == nil {
-		return
-	}
-	keepKey := slices.ContainsFunc(current.PrimaryKey.Parts, func(part *schema.IndexPart) bool {
-		return part.C != nil && part.C.Name == "id"
-	})
-	for _, attribute := range current.Attrs {
-		if _, is := attribute.(*postgres.Partition); is {
-			wanted.Attrs = append(wanted.Attrs, attribute)
-			keepKey = true
-		}
-	}
-	if keepKey {
-		wanted.PrimaryKey = current.PrimaryKey
-	}
-}
-
-// keepExpressions excludes the expressions of generated columns from the diff, because Postgres normalizes
-// them and they would never match schema.hcl.
-func keepExpressions(current, wanted *schema.Table) {
-	for _, column := range wanted.Columns {
-		stored, exists := current.Column(column.Name)
-		if exists && generated(stored) != nil && generated(column) != nil {
-			*generated(column) = *generated(stored)
-		}
-	}
-}
-
-// generated returns the expression of a generated column, or nil.
-func generated(column *schema.Column) *schema.GeneratedExpr {
-	for _, attribute := range column.Attrs {
-		if expression, is := attribute.(*schema.GeneratedExpr); is {
-			return expression
-		}
-	}
-	return nil
-}
-
-// splitChanges separates additive changes from those that must be rejected. Objects that exist only in the
-// database belong to the user, so changes that would drop them appear in neither list.
-func splitChanges(changes []schema.Change) (additions, rejected []schema.Change) {
-	for _, change := range changes {
-		switch change := change.(type) {
-		case *schema.AddTable, *schema.AddColumn, *schema.AddIndex, *schema.AddCheck:
-			additions = append(additions, change)
-		case *schema.ModifyTable:
-			add, reject := splitChanges(change.Changes)
-			if len(add) > 0 {
-				additions = append(additions, &schema.ModifyTable{T: change.T, Changes: add})
-			}
-			if len(reject) > 0 {
-				rejected = append(rejected, &schema.ModifyTable{T: change.T, Changes: reject})
-			}
-		case *schema.DropColumn, *schema.DropIndex, *schema.DropForeignKey, *schema.DropCheck:
-		case *schema.DropAttr, *schema.ModifyAttr: // SQL comments; schema.hcl sets none
-		case *schema.ModifyColumn:
-			if change.Change != schema.ChangeComment {
-				rejected = append(rejected, change)
-			}
-		case *schema.ModifyIndex:
-			if change.Change != schema.ChangeComment {
-				rejected = append(rejected, change)
-			}
-		default:
-			rejected = append(rejected, change)
-		}
-	}
-	return additions, rejected
 }
 
 // render converts changes to SQL statements.

@@ -1,5 +1,6 @@
 # This file is the source of truth for the Postgres schema. `gossip-price migrate` applies it, making additive
-# changes only. Check constraints are compared by name, so changing one requires a new name.
+# changes only. If you change an existing column, index or constraint, it prints the SQL for you to run. What
+# you remove here stays in the database. See "Edit the schema" in docs/guides/database.md.
 #
 # Older nodes insert rows without any column that is added later, so a new column in prices needs one of:
 #
@@ -8,12 +9,11 @@
 #   fill    = sql("highest - lowest")    computed from the row's other columns, never null
 #
 # With fill, `migrate` adds the column, backfills existing rows, and creates a trigger that fills the rows
-# inserted by older nodes. The trigger is also compared by name, so changing the expression has no effect on a
-# database that already has the column.
+# inserted by older nodes.
 #
 # To add a column, edit three files:
 #
-#   this file                       add the column
+#   this file                       add the column, with a comment
 #   consensus/row.go                add a Row field with the column's name in JSON; set it in Certificate.Row
 #   migrations/columns/columns.go   add an entry to table; append .orNull() if the column has null = true
 #
@@ -31,75 +31,87 @@
 
 schema "public" {}
 
-# One row per pair and round: a price with its Merkle proof and signatures, which anyone can verify offline.
 table "prices" {
-  schema = schema.public
+  schema  = schema.public
+  comment = "One row per pair and round: a price with its signatures, which anyone can verify offline"
 
-  # The EIP-712 digest of the price: 0x and 64 lowercase hex digits.
+  # 0x and 64 lowercase hex digits.
   column "id" {
-    type = text
-    null = false
+    type    = text
+    null    = false
+    comment = "EIP-712 digest of the signed columns"
   }
   column "network" {
-    type = text
-    null = false
+    type    = text
+    null    = false
+    comment = "Name of the network that signed the price"
   }
   column "pair" {
-    type = text
-    null = false
+    type    = text
+    null    = false
+    comment = "Base and quote asset, such as ETH-USD"
   }
   # The type has no scale, so a price reads exactly as it was signed: 3192.43. Tables created by release
   # 64e38eb use numeric(38, 18) for price, lowest and highest until the owner runs `gossip-price migrate
   # --decimals signed`.
   column "price" {
-    type = numeric
-    null = false
+    type    = numeric
+    null    = false
+    comment = "Median of the observed prices, in the quote asset"
   }
-  # The address of the member who proposed the price, with an EIP-55 checksum.
+  # The address has an EIP-55 checksum.
   column "first_signer" {
-    type = text
-    null = false
+    type    = text
+    null    = false
+    comment = "Address of the member who proposed the price"
   }
   # [{"signer": "0x..", "signature": "0x.."}, ..], sorted by signer.
   column "sign_data" {
-    type = jsonb
-    null = false
+    type    = jsonb
+    null    = false
+    comment = "Signers and their signatures of the Merkle root"
   }
-  # The Merkle proof from the id to the signed root: ["0x..", ..].
+  # ["0x..", ..].
   column "proof" {
-    type = jsonb
-    null = false
+    type    = jsonb
+    null    = false
+    comment = "Merkle proof from id to the signed root"
   }
-  # The lowest and highest observed price, and the number of observations. These are informational: no
-  # signature covers them.
   column "lowest" {
-    type = numeric
-    null = false
+    type    = numeric
+    null    = false
+    comment = "Lowest observed price (not signed)"
   }
   column "highest" {
-    type = numeric
-    null = false
+    type    = numeric
+    null    = false
+    comment = "Highest observed price (not signed)"
   }
   column "observers" {
-    type = integer
-    null = false
+    type    = integer
+    null    = false
+    comment = "Number of observations (not signed)"
   }
   column "round_time" {
-    type = timestamptz
-    null = false
+    type    = timestamptz
+    null    = false
+    comment = "Start of the round"
   }
   column "observed_time" {
-    type = timestamptz(3)
-    null = false
+    type    = timestamptz(3)
+    null    = false
+    comment = "Median time of the observations"
   }
   column "lastsigned_time" {
-    type = timestamptz(3)
-    null = false
+    type    = timestamptz(3)
+    null    = false
+    comment = "Time of the last signature (not signed)"
   }
   column "created_time" {
     type    = timestamptz(3)
     null    = false
     default = sql("now()")
+    comment = "Time when the row was inserted (not signed)"
   }
 
   primary_key {
@@ -152,18 +164,20 @@ table "prices" {
   }
 }
 
-# A single row with a random ID, which nodes compare to detect that they share this database.
 table "price_store" {
-  schema = schema.public
+  schema  = schema.public
+  comment = "A single row with a random ID, which nodes compare to detect that they share this database"
 
   column "single" {
     type    = boolean
     null    = false
     default = true
+    comment = "Always true, which limits the table to one row"
   }
   column "id" {
-    type = text
-    null = false
+    type    = text
+    null    = false
+    comment = "Random ID of this database"
   }
 
   primary_key {

@@ -142,8 +142,8 @@ func destructiveChanges() map[string][2]string {
 		"null":        {"ALTER TABLE prices ALTER COLUMN pair DROP NOT NULL", `ALTER COLUMN "pair" SET NOT NULL`},
 		"default":     {"ALTER TABLE prices ALTER COLUMN created_time DROP DEFAULT", `SET DEFAULT now()`},
 		"primary key": {"ALTER TABLE prices DROP CONSTRAINT prices_pkey", `ADD PRIMARY KEY ("id")`},
-		"index": {
-			"DROP INDEX prices_created_time; CREATE INDEX prices_created_time ON prices (created_time)",
+		"unique index": {
+			"DROP INDEX prices_created_time; CREATE UNIQUE INDEX prices_created_time ON prices (created_time)",
 			`DROP INDEX "public"."prices_created_time"`,
 		},
 	}
@@ -197,7 +197,7 @@ func partition(t *testing.T, address string) {
 	t.Helper()
 	apply(t, address)
 	do(t, address, `ALTER TABLE prices RENAME TO whole;
-		CREATE TABLE prices (LIKE whole INCLUDING DEFAULTS INCLUDING CONSTRAINTS, PRIMARY KEY (id, round_time))
+		CREATE TABLE prices (LIKE whole INCLUDING DEFAULTS INCLUDING CONSTRAINTS INCLUDING COMMENTS, PRIMARY KEY (id, round_time))
 			PARTITION BY RANGE (round_time);
 		CREATE TABLE prices_2026 PARTITION OF prices DEFAULT;
 		DROP TABLE whole`)
@@ -205,8 +205,8 @@ func partition(t *testing.T, address string) {
 
 func partitions(t *testing.T, address string) {
 	partition(t, address)
-	if statements := apply(t, address); len(statements) != 5 { // the vacuum settings and the indexes
-		t.Errorf("ran %q, want 5 statements", statements)
+	if statements := apply(t, address); len(statements) != 6 { // the vacuum settings, the indexes and the table's comment
+		t.Errorf("ran %q, want 6 statements", statements)
 	}
 	if again := apply(t, address); len(again) > 0 {
 		t.Errorf("a second run executed %q, want nothing", again)
@@ -307,4 +307,9 @@ func queryValue(t *testing.T, address, query string) string {
 		t.Fatalf("%s: got %d rows, want 1", query, len(rows))
 	}
 	return string(rows[0][0])
+}
+
+// withoutComments removes the COMMENT statements.
+func withoutComments(statements []string) []string {
+	return slices.DeleteFunc(statements, func(s string) bool { return strings.HasPrefix(s, "COMMENT ON ") })
 }

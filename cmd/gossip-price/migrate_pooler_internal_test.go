@@ -101,6 +101,14 @@ func TestMigrateOnlyWarnsIfALargeIndexFails(t *testing.T) {
 	expect(t, 0, "unfinished", "run migrate again", "", "migrate", "--database", url)
 }
 
+func TestMigrateOnlyWarnsAboutAChangedIndex(t *testing.T) {
+	t.Parallel()
+	url := postgrestest.Start(t).Database(t)
+	expect(t, 0, "COMMENT ON TABLE", "", "", "migrate", "--database", url)
+	copyOut(t, url, "DROP INDEX prices_pair; CREATE INDEX prices_pair ON prices (pair); COPY (SELECT) TO STDOUT")
+	expect(t, 0, "", "warning: index prices_pair", "", "migrate", "--database", url)
+}
+
 // copyOut runs statements that end with a COPY TO STDOUT, and returns its output.
 func copyOut(t *testing.T, url, statements string) string {
 	t.Helper()

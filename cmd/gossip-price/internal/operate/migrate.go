@@ -30,7 +30,9 @@ role in that URL, or updates its password. SQLite needs no migration.
 A regular migration never drops or alters a column. Adding a column can lock a
 large table for a while, so review the SQL with --plan first. Indexes on a large
 table are built while inserts continue, unless the plan says otherwise. If that
-is interrupted, run migrate again.
+is interrupted, run migrate again. If an existing column, index or constraint
+differs from the schema, migrate warns and prints the SQL that changes it. It
+fails instead if the difference endangers the nodes' rows.
 
 New tables store prices as signed (3192.43). Tables created by release 64e38eb
 store 18 decimals (3192.430000000000000000). --decimals converts between the two
@@ -74,7 +76,7 @@ security that hides rows, and months without a partition.`,
 		statements, err := migrate(c.Context(), env, migrations.Options{
 			DatabaseURL: cfg.StoreURL(), NodeURL: cfg.NodeDatabaseURL,
 			Decimals: input.Trim(*decimals), Partition: *partition, PlanOnly: *plan,
-			OnNote: func(text string) { fmt.Fprintln(&notes, "note:", text) },
+			OnNote: func(text string) { fmt.Fprintln(&notes, text) },
 		})
 		if err != nil {
 			return err
