@@ -4,7 +4,6 @@ package released_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"net/url"
 	"slices"
@@ -18,7 +17,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/migrations"
 	"github.com/gossip-price/gossip-price/test/cluster"
-	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
 // The test restores each release's database. The current migration must leave its decimals unchanged, the current
@@ -41,6 +39,9 @@ func TestPartitionedTableStaysUsable(t *testing.T) {
 		changes := []string{"CREATE OR REPLACE FUNCTION", "autovacuum_vacuum_insert", `CREATE INDEX "prices_candles"`}
 		if r.since(fifthRelease) { // it has today's function
 			changes = changes[1:]
+		}
+		if r.since(sixthRelease) { // it has the vacuum settings and the index
+			changes = nil
 		}
 		if err != nil || !slices.EqualFunc(statements, changes, strings.Contains) {
 			t.Errorf("the migration ran %q (error: %v), want one statement with each of %q", statements, err, changes)
@@ -78,24 +79,6 @@ func TestPartitionedTableStaysUsable(t *testing.T) {
 			t.Errorf("the release lists:\n%s\nwant it to include row %s from the new partition", out, row.ID)
 		}
 	})
-}
-
-// restoreDatabase loads a recorded dump into a new server. It returns the owner's URL and connection.
-func (r release) restoreDatabase(t *testing.T, file string) (string, *pgx.Conn) {
-	t.Helper()
-	owner := postgrestest.Start(t).Database(t)
-	connection, err := pgx.Connect(t.Context(), owner)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = connection.Close(context.WithoutCancel(t.Context())) })
-	const roles = "CREATE ROLE released_node1 LOGIN PASSWORD 'password';" +
-		"CREATE ROLE released_node2 LOGIN PASSWORD 'password';"
-	dump := string(r.read(t, file))
-	if _, err := connection.PgConn().Exec(t.Context(), roles+dump).ReadAll(); err != nil {
-		t.Fatal(err)
-	}
-	return owner, connection
 }
 
 // useDatabase migrates a restored database, verifies its rows, inserts one as a node, and reads them with the release.

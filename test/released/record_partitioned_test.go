@@ -19,22 +19,14 @@ import (
 // the file that "prune --export" writes for them.
 func (r *recorder) partitioned() {
 	owner, node := r.database()
-	dir, keys := r.TempDir(), forge.Keys(r, 5)[1:] // the members of newNetwork
+	dir := r.TempDir()
 	// Nodes only sign the current round, so rows of past months are signed here and inserted by the release's mirror.
 	var rows strings.Builder
-	f := forge.New(r, cluster.Network)
 	for i, offset := range []time.Duration{-time.Minute, 0, 40 * 24 * time.Hour} {
 		at := time.Date(2025, time.February, 1, 0, 0, 0, 0, time.UTC).Add(offset)
 		for j := range 2 {
 			at := at.Add(time.Duration(j) * recordedInterval)
-			var observations []*wire.Observation
-			for k, key := range keys {
-				prices := fmt.Sprintf("%s 3%d%d0.2%d\n", recordedPair, i, j, k+1)
-				observations = append(observations, f.Observation(key, consensus.Attempt{Round: consensus.Round(at.Unix())}, at, prices))
-			}
-			report := f.Encode(f.Report([]string{recordedPair}, observations, keys...))
-			certificate, err := consensus.ReadCertificate(signing.NewDomain(cluster.Network), report)
-			r.must(err)
+			certificate := r.certify(at, 3000+100*i+10*j)
 			r.must(json.NewEncoder(&rows).Encode(certificate.Row(cluster.Network, recordedPair)))
 		}
 	}
@@ -49,4 +41,18 @@ func (r *recorder) partitioned() {
 	r.create(dir, "postgres.sql", string(r.dump(owner)))
 	inDir(owner, "prune --older-than 2025-06-01 --export pruned.csv --yes")
 	r.copyTree("partitioned", dir)
+}
+
+// certify signs a past round with the keys of newNetwork's members, who each observe a few cents more than dollars.
+func (r *recorder) certify(at time.Time, dollars int) *consensus.Certificate {
+	f, keys := forge.New(r, cluster.Network), forge.Keys(r, 5)[1:]
+	var observations []*wire.Observation
+	for i, key := range keys {
+		prices := fmt.Sprintf("%s %d.2%d\n", recordedPair, dollars, i+1)
+		observations = append(observations, f.Observation(key, consensus.Attempt{Round: consensus.Round(at.Unix())}, at, prices))
+	}
+	report := f.Encode(f.Report([]string{recordedPair}, observations, keys...))
+	certificate, err := consensus.ReadCertificate(signing.NewDomain(cluster.Network), report)
+	r.must(err)
+	return certificate
 }

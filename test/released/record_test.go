@@ -40,7 +40,8 @@ import (
 //
 // It adds the files that testdata/COMMIT does not have yet, and never changes a recorded file. The files of
 // a step belong together, so delete them all before you repeat a step that failed. Steps can be run alone:
-// -run TestRecordRelease/COMMIT/commands. The steps "outputs" and "partitioned" need the files of "network".
+// -run TestRecordRelease/COMMIT/commands. The steps "outputs", "partitioned", "candles" and "bookmarks" need the
+// files of earlier steps.
 func TestRecordRelease(t *testing.T) { //nolint:paralleltest // it depends on rounds of a few seconds
 	for _, release := range releases { //nolint:paralleltest // as above
 		t.Run(release.commit, func(t *testing.T) {
@@ -67,6 +68,11 @@ func TestRecordRelease(t *testing.T) { //nolint:paralleltest // it depends on ro
 			if release.since(fifthRelease) {
 				step("preset", (*recorder).preset)
 				step("preset-org", (*recorder).presetOrg)
+			}
+			if release.since(sixthRelease) {
+				step("candles", (*recorder).candles)
+				step("bookmarks", (*recorder).bookmarks)
+				step("gaps", (*recorder).gaps)
 			}
 		})
 	}
@@ -445,9 +451,10 @@ func (r *recorder) listen(
 			bootstrap = append(bootstrap, *info)
 		}
 	}
+	reject := func(context.Context, peer.ID, []byte) ([]byte, error) { return nil, errors.ErrUnsupported }
 	network, err := gossip.New(host, gossip.Config{
 		Network: name, Bootstrap: bootstrap, Topics: topics,
-		Serve: []gossip.ServeConfig{{Protocol: protocol, MaxRequest: 1 << 20, MaxResponse: 8 << 20}},
+		Serve: []gossip.ServeConfig{{Protocol: protocol, MaxRequest: 1 << 20, MaxResponse: 8 << 20, Handler: reject}},
 	})
 	if err != nil {
 		r.Fatal(err)
@@ -462,7 +469,7 @@ func (r *recorder) listen(
 	}
 }
 
-// found requests the latest certificates from a node. Nodes send such requests only to members, so the listener
+// found requests the latest certificates from a node. Nodes prefer members for such requests, so the listener
 // records its own.
 func (r *recorder) found(
 	ctx context.Context, network *gossip.Network, protocol string, capture func(kind string) func([]byte) error,

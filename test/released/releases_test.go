@@ -33,6 +33,7 @@ var releases = []release{
 	{commit: "294d75b", decimals: "signed", datedRoster: true, candles: true},
 	{commit: "68b6298", decimals: "signed", datedRoster: true, candles: true},
 	{commit: "fab73d3", decimals: "signed", datedRoster: true, candles: true},
+	{commit: "6837c82", decimals: "signed", datedRoster: true, candles: true},
 }
 
 // forEachRelease runs a subtest for each release.
@@ -70,6 +71,9 @@ const fourthRelease = "68b6298"
 
 // fifthRelease added the onchain preset, tolerances for the median, and step 003 of the journal.
 const fifthRelease = "fab73d3"
+
+// sixthRelease added the candles index, a mirror's bookmarks, and the gap file.
+const sixthRelease = "6837c82"
 
 // since reports whether r is the given release or a later one.
 func (r release) since(commit string) bool {
