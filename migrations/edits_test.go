@@ -156,7 +156,7 @@ func TestUnrepeatableMigrationIsRolledBack(t *testing.T) {
 	}
 }
 
-func TestCommentFollowsSchemaUnlessOperatorWroteIt(t *testing.T) {
+func TestCommentIsAddedButNeverReplaced(t *testing.T) {
 	t.Parallel()
 	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
 	createReleased(t, o.DatabaseURL)
@@ -165,13 +165,12 @@ func TestCommentFollowsSchemaUnlessOperatorWroteIt(t *testing.T) {
 		byOperator, inSchema, want string
 		warnings                   int
 	}{
-		{"'mine'", "first", "mine", 0},
+		{"'mine'", "", "mine", 0},
+		{"", "first", "mine", 1},
 		{"NULL", "first", "first", 0},
-		{"", "second", "second", 0},
-		{"", "", "", 0},
-		{"", "third", "third", 0},
-		{"'mine'", "third", "mine", 0},
-		{"", "fourth", "mine", 1},
+		{"", "second", "first", 1},
+		{"", "second", "first", 1},
+		{"'second'", "second", "second", 0},
 	} {
 		if step.byOperator != "" {
 			do(t, o.DatabaseURL, "COMMENT ON COLUMN prices.note IS "+step.byOperator)
@@ -183,7 +182,6 @@ func TestCommentFollowsSchemaUnlessOperatorWroteIt(t *testing.T) {
 		if got != step.want || len(warnings) != step.warnings || !slices.Equal(ran, plan) {
 			t.Errorf("%+v: got comment %q and warnings %q; planned %q, ran %q", step, got, warnings, plan, ran)
 		}
-		wantSettled(t, o.DatabaseURL, schema)
 	}
 }
 
@@ -192,7 +190,7 @@ func TestMissingCommentsNeverFailAMigration(t *testing.T) {
 	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
 	schema := editedSchema()
 	runSchema(t, o, schema)
-	do(t, o.DatabaseURL, `COMMENT ON TABLE prices IS NULL; COMMENT ON CONSTRAINT price_store_one_row ON price_store IS NULL;
+	do(t, o.DatabaseURL, `COMMENT ON TABLE prices IS NULL;
 		CREATE ROLE deployer LOGIN PASSWORD 'password'; GRANT SELECT, INSERT ON ALL TABLES IN SCHEMA public TO deployer;
 		DO $$ BEGIN EXECUTE format('REVOKE TEMP ON DATABASE %I FROM PUBLIC', current_database()); END $$`)
 	wantSettled(t, strings.Replace(o.DatabaseURL, "postgres@", "deployer:password@", 1), schema)

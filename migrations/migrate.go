@@ -1,7 +1,7 @@
 // Package migrations applies the schema in schema.hcl to a Postgres database, using the Atlas library, and
 // creates the database role for nodes (see package grants).
 //
-// Migrations are additive. Except for comments and the conversions that Options requests, an existing object is never
+// Migrations are additive. Except for the conversions that Options requests, an existing object is never
 // dropped or altered. If it differs from schema.hcl, that is a warning, or an error if it endangers the nodes' rows.
 // Tables, columns, indexes, check constraints and comments that the user has added are left untouched.
 package migrations
@@ -163,7 +163,7 @@ func (m *migration) indexAndFinish(ctx context.Context, conn *sql.Conn, planOnly
 	if err != nil {
 		return nil, explainDeniedIndex(err)
 	}
-	indexComments, err := m.setComments(ctx, len(later) > 0)
+	indexComments, err := m.addComments(ctx, len(later) > 0)
 	if err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ type migration struct {
 	ran      []string
 
 	indexes     []index   // those that migrateSchema left to addIndexes
-	comments    []comment // those that migrateSchema left to setComments
+	comments    []comment // those that migrateSchema left to addComments
 	addsColumns bool      // migrateSchema adds a column to an existing table
 	converted   bool      // a conversion has locked the table
 }

@@ -1,6 +1,6 @@
 # This file is the source of truth for the Postgres schema. `gossip-price migrate` applies it, making additive
-# changes only. If you change an existing column, index or constraint, it prints the SQL for you to run. What
-# you remove here stays in the database. See "Edit the schema" in docs/guides/database.md.
+# changes only. If you change an existing column, index, constraint or comment, it prints the SQL for you to run.
+# What you remove here stays in the database. See "Edit the schema" in docs/guides/database.md.
 #
 # Older nodes insert rows without any column that is added later, so a new column in prices needs one of:
 #

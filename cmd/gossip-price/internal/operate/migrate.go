@@ -32,7 +32,7 @@ large table for a while, so review the SQL with --plan first. Indexes on a large
 table are built while inserts continue, unless the plan says otherwise. If that
 is interrupted, run migrate again. If an existing column, index or constraint
 differs from the schema, migrate warns and prints the SQL that changes it. It
-fails instead if the difference endangers the nodes' rows.
+fails instead if a key or column type that the nodes rely on differs.
 
 New tables store prices as signed (3192.43). Tables created by release 64e38eb
 store 18 decimals (3192.430000000000000000). --decimals converts between the two
