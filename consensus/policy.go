@@ -47,7 +47,7 @@ type Policy struct {
 
 	// Dated provides the roster from the roster file, and is nil if there is no such file. It overrides
 	// Roster and Quorum. Copies of a Policy share it, so they all see a reloaded file. Use [Policy.Members]
-	// instead of reading these three fields directly.
+	// instead of reading these three fields directly. A running node may also use it for a plain list with names.
 	Dated roster.Source `json:"-"`
 }
 

@@ -41,6 +41,9 @@ func loadIdentity(ctx context.Context, cfg config.Config, parts Parts) (identity
 	}
 	policy := Policy(cfg)
 	cfg.Signers = policy.Roster // sorted, because nodes may list the members in any order
+	if names := devkeys.Names(cfg.Signers); cfg.Roster == nil && len(names) > 0 {
+		policy.Dated = policy.Members().WithNames(names)
+	}
 	for _, warning := range cfg.Warnings() {
 		parts.Log.Warn("setting ignored", "detail", warning)
 	}
@@ -65,19 +68,16 @@ func loadIdentity(ctx context.Context, cfg config.Config, parts Parts) (identity
 
 // Policy returns the consensus policy that the settings define.
 func Policy(cfg config.Config) consensus.Policy {
-	signers := slices.SortedFunc(slices.Values(cfg.Signers), signing.Address.Compare)
 	var dated roster.Source // avoid a non-nil interface that holds a nil pointer
 	if cfg.Roster != nil {
 		dated = cfg.Roster
-	} else if names := devkeys.Names(signers); len(names) > 0 {
-		dated = roster.Plain(signers, cfg.MinimumSignerCount).WithNames(names)
 	}
 	return consensus.Policy{
 		Network:            cfg.Network,
 		Pairs:              cfg.Pairs,
 		Interval:           cfg.FetchPriceInterval,
 		Quorum:             cfg.MinimumSignerCount,
-		Roster:             signers,
+		Roster:             slices.SortedFunc(slices.Values(cfg.Signers), signing.Address.Compare),
 		MaxDeviation:       cfg.MaxDeviation,
 		QuorumTolerance:    cfg.QuorumTolerance,
 		ClockSkew:          cfg.ClockSkew,

@@ -1,6 +1,7 @@
-package node_test
+package node
 
 import (
+	"log/slog"
 	"os"
 	"regexp"
 	"testing"
@@ -8,7 +9,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/node"
 )
 
 func TestBundledMembersAreNamedAfterTheirServices(t *testing.T) {
@@ -31,8 +31,12 @@ func TestBundledMembersAreNamedAfterTheirServices(t *testing.T) {
 	rosterWith := func(added signing.Address) *roster.Roster {
 		cfg := parse("GP_SIGNERS", "GP_SIGNERS")
 		cfg.Signers = append(cfg.Signers, added)
-		policy := node.Policy(cfg)
-		return policy.Members()
+		cfg.PrivateKey, cfg.DataDir = parse("GP_PRIVATEKEY", "NODE1_PRIVATEKEY").PrivateKey, t.TempDir()
+		loaded, err := loadIdentity(t.Context(), cfg, Parts{Log: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return loaded.policy.Members()
 	}
 
 	members := rosterWith(signing.Address{1})
