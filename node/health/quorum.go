@@ -118,7 +118,7 @@ func checkQuorumPossible(s *Snapshot) result {
 	online := len(s.Network.Members) - len(offline)
 	quorum := s.term().Quorum
 	if online >= quorum {
-		return ok("%s online, %d required", global.Plural(online, "member"), quorum)
+		return ok("%s seen recently, %d required", global.Plural(online, "member"), quorum)
 	}
 	v := failing("too few members online: %d of the required %d", online, quorum)
 	if len(offline) == 0 { // an open network has no roster to name them from
