@@ -45,8 +45,8 @@ x-node-settings: &node-settings
   GP_BOOTSTRAPADDR: ${GP_BOOTSTRAPADDR:-/dns/bootstrap/tcp/8000/p2p/16Uiu2HAmMUjGmiUhJeiZgu6ZZnLRkE2VViR2JgjqtW9aTZnHQqgg}
   GP_DATABASEURL: *node-database-url
 
+# No pull_policy: with "never", `up --no-deps node1` would not pull a remote GOSSIP_PRICE_IMAGE.
 x-app: &app
-  # No pull_policy: with "never", `up --no-deps node1` would not pull a remote GOSSIP_PRICE_IMAGE.
   image: ${GOSSIP_PRICE_IMAGE:-gossip-price:local}
   read_only: true
   cap_drop: [ALL]

@@ -385,7 +385,7 @@ func (w *Writer) connect(ctx context.Context) error {
 func (w *Writer) isWriter() bool { return w.Schedule.Writes(w.Now(), w.State().Store, w.FlushInterval) }
 
 // currentWindow returns the index of the current flush window. Windows are a whole number of seconds long, and the
-// first began one offset after the Unix epoch (rule 8.2).
+// first began one offset after the Unix epoch (rule 8.3).
 func (w *Writer) currentWindow() int64 { return w.Now().Add(-w.offset()).Unix() / w.windowSeconds() }
 
 func (w *Writer) windowStart() time.Time {
