@@ -80,17 +80,17 @@ table "prices" {
   column "lowest" {
     type    = numeric
     null    = false
-    comment = "Lowest observed price (not signed)"
+    comment = "Lowest observed price (not covered by the proof)"
   }
   column "highest" {
     type    = numeric
     null    = false
-    comment = "Highest observed price (not signed)"
+    comment = "Highest observed price (not covered by the proof)"
   }
   column "observers" {
     type    = integer
     null    = false
-    comment = "Number of observations (not signed)"
+    comment = "Number of observations (not covered by the proof)"
   }
   column "round_time" {
     type    = timestamptz
@@ -105,13 +105,13 @@ table "prices" {
   column "lastsigned_time" {
     type    = timestamptz(3)
     null    = false
-    comment = "Time of the last signature (not signed)"
+    comment = "Time of the last signature (not covered by the proof)"
   }
   column "created_time" {
     type    = timestamptz(3)
     null    = false
     default = sql("now()")
-    comment = "Time when the row was inserted (not signed)"
+    comment = "Time when the row was inserted (not covered by the proof)"
   }
 
   primary_key {

@@ -135,7 +135,7 @@ func TestWhyExplainsTheSelectedRound(t *testing.T) {
 	} {
 		out := expect(t, 0, "Round 1795804200, 2026-11-27 18:30:00Z\n", "", "", "why", "--url", url, what)
 		for _, text := range []string{
-			"1 of 2 observations agree", "observed ETH-USD 3280.25 (outlier)", "proposed after 315 ms quorum reached",
+			"1 of 2 observations agree", "observed ETH-USD 3280.25 (outlier)", "proposed and signed after 315 ms quorum reached",
 			"0x02000000 observed no price",
 			"This node's sources for ETH-USD coinbase 3280.25 in 42 ms " +
 				"kraken 3280.25 in 7 ms (outlier) gemini: status 503",
@@ -253,7 +253,7 @@ func TestWhyNamesAbsentMembers(t *testing.T) {
 	responses["/v1/rounds/1795804140"] = signed
 	responses["/v1/rounds"] = api.Rounds{Rounds: []history.Round{signed}}
 	url := nodeWith(t, responses)
-	const absent = "Absent members\n  0x03000000  online now, but no observation in this round\n  0x04000000  offline now\n"
+	const absent = "Absent members\n  0x03000000  seen recently, but no observation in this round\n  0x04000000  offline now\n"
 	expect(t, 0, absent, "", "", "why", "--url", url, "latest")
 	expect(t, 0, absent, "", "", "why", "--url", url, "1795804200")
 	if out := expect(t, 0, "", "", "", "why", "--url", url, "1795804140"); strings.Contains(out, "Absent") {

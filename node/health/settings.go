@@ -21,7 +21,8 @@ func settingsRules() []Rule {
 		evaluate:    checkDevelopmentKey,
 		onBootstrap: true,
 		Meaning:     "The key is publicly known, so anyone can sign as this node.",
-		Remedy:      "Generate a key with 'gossip-price keygen', and add its address to GP_SIGNERS on every node.",
+		Remedy: "Give this node a key from 'gossip-price keygen'. On every node, replace its old address in " +
+			"GP_SIGNERS, or for a bootstrap node in GP_BOOTSTRAPADDR.",
 	}, {
 		Name:        "open_network",
 		Worst:       Warning,

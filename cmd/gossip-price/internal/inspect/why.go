@@ -203,7 +203,7 @@ func writeAbsent(b *strings.Builder, r *history.Round, network *members.Network)
 		if label := "  " + network.Names.Label(m.Address); !m.Online() {
 			lines = append(lines, []string{label, "offline now"})
 		} else if !observed[m.Address] && len(network.Members) < maxMembers { // more members take turns observing
-			lines = append(lines, []string{label, "online now, but no observation in this round"})
+			lines = append(lines, []string{label, "seen recently, but no observation in this round"})
 		}
 	}
 	if len(lines) > 0 {
@@ -242,7 +242,7 @@ func explainAttempt(
 		for n, s := range p.Signatures {
 			action := "signed"
 			if s.Signer == p.Proposer {
-				action = "proposed"
+				action = "proposed and signed"
 			}
 			after := "" // unknown for certificates received from a peer
 			if s.After != nil {
