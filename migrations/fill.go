@@ -175,7 +175,7 @@ func (m *migration) fillInserts(ctx context.Context, schemaName string, fills []
 			continue
 		}
 		s := m.speller(schemaName, f.table)
-		if stored := fillExpression.FindStringSubmatch(bodies[0]); stored != nil && !s.same(ctx, stored[1], f.expression) {
+		if stored := fillExpression.FindStringSubmatch(bodies[0]); len(stored) > 1 && !s.same(ctx, stored[1], f.expression) {
 			m.warnIgnored("the fill of column "+f.column+" of table "+f.table, createFunction)
 		}
 		if s.err != nil {
