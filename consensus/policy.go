@@ -45,9 +45,9 @@ type Policy struct {
 	// moved. It is unrelated to the [Heartbeat] message.
 	Heartbeat time.Duration
 
-	// Dated provides the roster from the roster file, and is nil if there is no such file. It overrides
+	// Dated provides the roster from the roster file, or a plain list with names. Unless it is nil, it overrides
 	// Roster and Quorum. Copies of a Policy share it, so they all see a reloaded file. Use [Policy.Members]
-	// instead of reading these three fields directly. A running node may also use it for a plain list with names.
+	// instead of reading these three fields directly.
 	Dated roster.Source `json:"-"`
 }
 

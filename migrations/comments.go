@@ -66,9 +66,11 @@ func (m *migration) addComments(ctx context.Context, indexesLater bool) (later [
 		}
 		statement := commentSQL(wanted.object(), wanted.text)
 		switch {
-		case stored == wanted.text, !isOwner: // another role may check an up-to-date database
+		case stored == wanted.text:
 		case stored != "":
-			m.warnIgnored("the comment on "+wanted.object(), statement)
+			m.warn("the comment on %s differs from schema.hcl, and migrate kept %q; to replace it, run:\n%s;",
+				wanted.object(), stored, statement)
+		case !isOwner: // another role may check an up-to-date database
 		case indexesLater && slices.ContainsFunc(m.indexes, func(i index) bool { return i.name == wanted.relation }):
 			later = append(later, statement)
 		default:

@@ -22,7 +22,7 @@ func settingsRules() []Rule {
 		onBootstrap: true,
 		Meaning:     "The key is publicly known, so anyone can sign as this node.",
 		Remedy: "Give this node a key from 'gossip-price keygen'. On every node, replace its old address in " +
-			"GP_SIGNERS, or for a bootstrap node in GP_BOOTSTRAPADDR.",
+			"GP_SIGNERS, or a bootstrap node's peer ID in GP_BOOTSTRAPADDR.",
 	}, {
 		Name:        "open_network",
 		Worst:       Warning,

@@ -30,9 +30,9 @@ role in that URL, or updates its password. SQLite needs no migration.
 A regular migration never drops or alters a column. Adding a column can lock a
 large table for a while, so review the SQL with --plan first. Indexes on a large
 table are built while inserts continue, unless the plan says otherwise. If that
-is interrupted, run migrate again. If an existing column, index or constraint
+is interrupted, run migrate again. If an existing object or its comment
 differs from the schema, migrate warns and prints the SQL that changes it. It
-fails instead if a key or column type that the nodes rely on differs.
+fails instead if the nodes rely on it, as with the primary key or a column type.
 
 New tables store prices as signed (3192.43). Tables created by release 64e38eb
 store 18 decimals (3192.430000000000000000). --decimals converts between the two
