@@ -124,7 +124,8 @@ func TestNodeReportsReleasedGapsUntilFilled(t *testing.T) {
 	})
 }
 
-// awaitGaps waits until a node's history check names exactly the given times.
+// awaitGaps waits until a node's history check names the given times. The last may be later, because no row follows
+// that gap, so it grows with the clock.
 func awaitGaps(t *testing.T, p *cluster.Process, want []string) {
 	t.Helper()
 	times := regexp.MustCompile(`[\d-]+T[\d:.]+Z`)
@@ -139,6 +140,7 @@ func awaitGaps(t *testing.T, p *cluster.Process, want []string) {
 				t.Log(detail)
 			}
 		}
-		return slices.Equal(times.FindAllString(detail, -1), want)
+		got, last := times.FindAllString(detail, -1), len(want)-1
+		return len(got) == len(want) && slices.Equal(got[:last], want[:last]) && got[last] >= want[last]
 	})
 }
