@@ -199,6 +199,8 @@ func nodeOf(n *members.Network, a signing.Address) node {
 	return label
 }
 
+const disconnected = "disconnected"
+
 // offlineStatus returns why the page doesn't count a member as online, or "".
 func offlineStatus(m *members.Member) string {
 	switch {
@@ -207,7 +209,7 @@ func offlineStatus(m *members.Member) string {
 	case !m.Online():
 		return "offline"
 	case m.JustDisconnected():
-		return "disconnected"
+		return disconnected
 	}
 	return ""
 }

@@ -199,3 +199,12 @@ func formatDeviation(ppm int64, decimals int) string {
 	}
 	return "+" + global.Percent(ppm, decimals)
 }
+
+// Badge returns the word beside a member's name. A member that has only just disconnected keeps its flag, because
+// the safety margin and the API still judge it by its price.
+func (o observer) Badge() string {
+	if o.Node.OfflineStatus == "" || o.Node.OfflineStatus == disconnected && o.Flag != "" {
+		return o.Flag
+	}
+	return o.Node.OfflineStatus
+}
