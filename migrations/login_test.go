@@ -3,6 +3,7 @@
 package migrations_test
 
 import (
+	"crypto/x509"
 	"errors"
 	"net/url"
 	"os"
@@ -191,5 +192,50 @@ func TestCertificateLoginSurvivesRenewal(t *testing.T) {
 	copyFile(t, root, nextServerCert.Cert)
 	if err := reconnect(t, owner, prices); err != nil {
 		t.Errorf("reconnecting after the renewal: %v, want nil", err)
+	}
+}
+
+// This test sets environment variables, so it can't run in parallel.
+func TestCertificateLoginWorksFromURLAndEnvironment(t *testing.T) {
+	serverCert := postgrestest.NewCertificate(t, "server")
+	client := postgrestest.NewCertificate(t, "cert_node")
+	server, address := postgrestest.StartTCP(t, "127.0.0.1", "-c", "ssl=on", "-c", "ssl_ca_file="+client.Cert,
+		"-c", "ssl_cert_file="+serverCert.Cert, "-c", "ssl_key_file="+serverCert.Key)
+	owner := server.Database(t)
+	u, _, _ := parse(t, owner)
+	node := "postgres://cert_node@" + address + u.Path + "?connect_timeout=60&sslrootcert=" + serverCert.Cert
+	inURL := node + "&sslcert=" + client.Cert + "&sslkey=" + client.Key
+	migrate(t, owner, inURL)
+	check := func(address string) {
+		t.Helper()
+		for _, mode := range []string{"prefer", "require", "verify-ca", "verify-full"} {
+			if _, err := openStore(t, address+"&sslmode="+mode).Check(t.Context()); err != nil {
+				t.Errorf("connecting to %s with sslmode=%s: %v, want nil", address, mode, err)
+			}
+		}
+	}
+	check(inURL)
+	t.Setenv("PGSSLCERT", client.Cert)
+	t.Setenv("PGSSLKEY", client.Key)
+	check(node)
+	check(strings.Replace(node, "@", "@"+postgrestest.BlackHole(t)+",", 1)) // only the second host is up
+}
+
+// Anyone can get a certificate from a CA that the system trusts, so the name must match too.
+func TestVerifyCAWithoutRootCertificateChecksHostName(t *testing.T) {
+	t.Parallel()
+	cert := postgrestest.NewCertificate(t, "server") // valid for 127.0.0.1, but not for localhost
+	server, address := postgrestest.StartTCP(t, "127.0.0.1", "-c", "ssl=on",
+		"-c", "ssl_cert_file="+cert.Cert, "-c", "ssl_key_file="+cert.Key)
+	owner, node := server.NodeDatabase(t)
+	migrate(t, owner, node)
+	u, _, _ := parse(t, node)
+	u.Host = strings.Replace(address, "127.0.0.1", "localhost", 1)
+	u.RawQuery = "connect_timeout=60&sslmode=verify-ca"
+	if _, err := openStore(t, u.String()).Check(t.Context()); !errors.As(err, new(x509.HostnameError)) {
+		t.Errorf("connecting without sslrootcert: %v, want an error about the host name", err)
+	}
+	if _, err := openStore(t, u.String()+"&sslrootcert="+cert.Cert).Check(t.Context()); err != nil {
+		t.Errorf("connecting with sslrootcert: %v, want nil", err)
 	}
 }

@@ -4,6 +4,7 @@ package pgurl
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -61,7 +62,8 @@ func Parse(databaseURL string) (*pgxpool.Config, error) {
 			config.PingTimeout = hostTimeout // the host behind an idle connection may be down
 		}
 	}
-	config.BeforeConnect = (&credentials{databaseURL: databaseURL, last: connection.Copy()}).reload
+	files := &credentials{databaseURL: databaseURL, last: connection.Copy(), keyPair: loadKeyPair(databaseURL)}
+	config.BeforeConnect = files.reload
 	return config, nil
 }
 
@@ -77,27 +79,72 @@ func hasSeveralHosts(c *pgconn.Config) bool {
 type credentials struct {
 	databaseURL string
 
-	mu   sync.Mutex      // guards last
-	last *pgx.ConnConfig // from the last successful reload
+	mu      sync.Mutex        // guards the fields below
+	last    *pgx.ConnConfig   // from the last successful reload
+	keyPair []tls.Certificate // the last valid one; if nil, pgx reads the files during the handshake
 }
 
 // reload applies the current contents of the credential files to a new connection. During a rotation, a file
 // may be missing or a key may not match its certificate. The connection then uses the previous credentials.
 func (c *credentials) reload(_ context.Context, connection *pgx.ConnConfig) error {
 	fresh, err := pgx.ParseConfig(c.databaseURL)
+	keyPair := loadKeyPair(c.databaseURL)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err == nil {
 		fresh.Password = cmp.Or(fresh.Password, c.last.Password) // pgx ignores an unreadable passfile
 		c.last = fresh
 	}
+	if keyPair != nil {
+		c.keyPair = keyPair
+	}
 	last := c.last.Copy()
 	connection.Password = last.Password
 	connection.Host = last.Host // must match TLSConfig, and may come from a service file
 	connection.Port = last.Port
-	connection.TLSConfig = last.TLSConfig
+	connection.TLSConfig = c.updateTLS(connection.TLSConfig, last.TLSConfig)
+	for i, fallback := range last.Fallbacks {
+		var old *tls.Config
+		if i < len(connection.Fallbacks) { // a service file may have gained hosts
+			old = connection.Fallbacks[i].TLSConfig
+		}
+		fallback.TLSConfig = c.updateTLS(old, fallback.TLSConfig)
+	}
 	connection.Fallbacks = last.Fallbacks
 	return nil
+}
+
+// updateTLS returns the fresh settings with the client certificate. It overwrites old instead of replacing it,
+// because pgx looks up the certificate's files by that pointer. Nil means no TLS.
+func (c *credentials) updateTLS(old, fresh *tls.Config) *tls.Config {
+	if fresh == nil {
+		return nil
+	}
+	fresh.Certificates = c.keyPair
+	if old == nil {
+		return fresh
+	}
+	*old = *fresh.Clone()
+	return old
+}
+
+// loadKeyPair returns the client certificate that a URL names, or nil if it can't be loaded. pgx keeps no copy,
+// and so can't connect while only one of the two files has been renewed. An encrypted key, or files that are named
+// outside the URL, are left to pgx.
+func loadKeyPair(databaseURL string) []tls.Certificate {
+	u, err := input.SplitURL(databaseURL)
+	if err != nil {
+		return nil
+	}
+	certs, keys := u.Query()["sslcert"], u.Query()["sslkey"]
+	if len(certs) != 1 || len(keys) != 1 {
+		return nil
+	}
+	keyPair, err := tls.LoadX509KeyPair(certs[0], keys[0])
+	if err != nil {
+		return nil
+	}
+	return []tls.Certificate{keyPair}
 }
 
 // expectedFormat is the hint for a malformed URL.
