@@ -351,9 +351,10 @@ func (c *change) quorumWarnings() []string {
 }
 
 func (c *change) fileWarnings() []string {
-	var warnings []string
 	compose, exists := c.dir.files[composeFile]
-	if _, recognized := editCompose(compose, c.newMembers); exists && !recognized {
+	edited, recognized := editCompose(compose, c.newMembers)
+	warnings := connectionWarnings(compose, edited)
+	if exists && !recognized {
 		warnings = append(warnings, fmt.Sprintf("%s has been customized and was not updated. Every node, including "+
 			"the bootstrap node, needs a service with the volume %s and the environment variable %s",
 			composeFile, rosterMount, rosterSetting))

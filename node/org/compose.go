@@ -3,6 +3,7 @@ package org
 import (
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 )
 
@@ -19,8 +20,8 @@ const (
     volumes: ["%[1]s:/data", ` + rosterMount + "]\n"
 )
 
-// editCompose mounts the roster in every node, and adds a service for each new member whose key is in the
-// directory. If it doesn't recognize the file's layout, it returns the file unchanged.
+// editCompose mounts the roster in every node, adds a service for each new member whose key is in the directory,
+// and allows enough database connections. If it doesn't recognize the file's layout, it returns the file unchanged.
 func editCompose(original string, newMembers []newMember) (text string, recognized bool) {
 	text, recognized = mountRoster(original)
 	for _, n := range newMembers {
@@ -31,7 +32,64 @@ func editCompose(original string, newMembers []newMember) (text string, recogniz
 	if !recognized {
 		return original, false
 	}
-	return text, true
+	return allowConnections(text), true
+}
+
+const (
+	defaultConnections = 100 // Postgres's default for max_connections
+	nodeConnections    = 5   // a pool of four, and one that the server has yet to close
+	spareConnections   = 20  // for superusers, migrate, backups and readers
+)
+
+// neededConnections returns the max_connections for a Compose file's nodes. It rounds up to a multiple of the
+// default, because each change restarts Postgres.
+func neededConnections(compose string) int {
+	needed := strings.Count(compose, "<<: *node")*nodeConnections + spareConnections
+	return (needed + defaultConnections - 1) / defaultConnections * defaultConnections
+}
+
+var (
+	dbService       = regexp.MustCompile(`(?m)^  db:\n(?:(?: *(?:#.*)?\n)*    .*\n)+`)
+	connectionLimit = regexp.MustCompile(`(?m)^([^#\n]*\bmax_connections=)(\d+)`)
+)
+
+// allowedConnections returns the max_connections of a Compose file's database.
+func allowedConnections(compose string) int {
+	match := connectionLimit.FindStringSubmatch(dbService.FindString(compose))
+	if match == nil {
+		return defaultConnections
+	}
+	allowed, _ := strconv.Atoi(match[2]) // only digits
+	return allowed
+}
+
+// allowConnections raises the database's max_connections if its nodes need more. It doesn't add the setting to a
+// custom command.
+func allowConnections(text string) string {
+	needed := neededConnections(text)
+	if needed <= allowedConnections(text) {
+		return text
+	}
+	db := dbService.FindString(text)
+	edited := connectionLimit.ReplaceAllString(db, "${1}"+strconv.Itoa(needed))
+	if !strings.Contains(db, "\n    command:") {
+		edited = strings.Replace(db, "\n", fmt.Sprintf("\n    command: [\"-c\", \"max_connections=%d\"]\n", needed), 1)
+	}
+	return strings.Replace(text, db, edited, 1)
+}
+
+// connectionWarnings says what to do if an edit leaves the running database with too few connections.
+func connectionWarnings(original, edited string) []string {
+	switch needed := neededConnections(edited); {
+	case needed <= allowedConnections(original):
+		return nil
+	case needed <= allowedConnections(edited):
+		return []string{fmt.Sprintf("this change raises max_connections in %s to %d. If you use that file, restart "+
+			"Postgres before you start more nodes: docker-compose up -d db", composeFile, needed)}
+	default:
+		return []string{fmt.Sprintf("%s has been customized, so check that its nodes' Postgres server has "+
+			"max_connections=%d or more", composeFile, needed)}
+	}
 }
 
 // mountRoster adds the roster volume and GP_ROSTERFILE to a Compose file written by release 64e38eb.

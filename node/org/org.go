@@ -168,6 +168,7 @@ func (p templateData) render() (map[string]string, error) {
 			files[name] = b.String()
 		}
 	}
+	files[composeFile] = allowConnections(files[composeFile])
 	return files, nil
 }
 
