@@ -251,13 +251,30 @@ func storageState(p *history.Price, names roster.Names) string {
 	}
 }
 
+// compareLabels orders members' labels like the status page does, with node9 before node10.
+func compareLabels(a, b string) int {
+	stem := func(label string) string { return strings.TrimRight(label, "0123456789") }
+	return cmp.Or(cmp.Compare(stem(a), stem(b)), cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
+}
+
+// sortedMembers returns a network's members by label, without reordering n.
+func sortedMembers(n *members.Network) []*members.Member {
+	sorted := make([]*members.Member, len(n.Members))
+	for i := range n.Members {
+		sorted[i] = &n.Members[i]
+	}
+	slices.SortStableFunc(sorted, func(a, b *members.Member) int {
+		return compareLabels(n.Names.Label(a.Address), n.Names.Label(b.Address))
+	})
+	return sorted
+}
+
 func (s *status) writeMembers(b *strings.Builder) {
 	n := s.Network
 	lines := [][]string{
 		{"member", "last seen", "rounds", "deviation", "clock offset", "version", "pending", "peers", "address"},
 	}
-	for i := range n.Members[:min(len(n.Members), maxMembers)] {
-		m := &n.Members[i]
+	for _, m := range sortedMembers(n)[:min(len(n.Members), maxMembers)] {
 		lastSeen := "never"
 		switch {
 		case m.Address == n.Self:

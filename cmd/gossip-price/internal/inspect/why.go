@@ -198,8 +198,7 @@ func writeAbsent(b *strings.Builder, r *history.Round, network *members.Network)
 		}
 	}
 	var lines [][]string
-	for i := range network.Members {
-		m := &network.Members[i]
+	for _, m := range sortedMembers(network) {
 		if label := "  " + network.Names.Label(m.Address); !m.Online() {
 			lines = append(lines, []string{label, "offline now"})
 		} else if !observed[m.Address] && len(network.Members) < maxMembers { // more members take turns observing
@@ -237,6 +236,8 @@ func explainAttempt(
 		at := "at " + clockTime(o.ObservedTime)
 		lines = append(lines, []string{"  " + names.Label(o.Observer), "observed", strings.Join(observed, ", "), at})
 	}
+	// The signatures below keep their order, which shows how the quorum was reached.
+	slices.SortStableFunc(lines, func(a, b []string) int { return compareLabels(a[0], b[0]) })
 	for i := range a.Proposals {
 		p := &a.Proposals[i]
 		for n, s := range p.Signatures {
