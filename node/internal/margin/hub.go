@@ -117,10 +117,11 @@ func (l links) largestGroup(signers, running memberSet) (largest int) {
 // extend adds a member to a group, along with all the running members that it can reach.
 func (l links) extend(group memberSet, member int, running memberSet) memberSet {
 	group |= setOf(member)
-	for peer := range l {
-		if l[member].has(peer) && running.has(peer) && !group.has(peer) {
-			group = l.extend(group, peer, running)
+	for {
+		unvisited := l[member] & running &^ group
+		if unvisited == 0 {
+			return group
 		}
+		group = l.extend(group, bits.TrailingZeros32(uint32(unvisited)), running)
 	}
-	return group
 }
