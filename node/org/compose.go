@@ -84,8 +84,8 @@ func connectionWarnings(original, edited string) []string {
 	case needed <= allowedConnections(original):
 		return nil
 	case needed <= allowedConnections(edited):
-		return []string{fmt.Sprintf("this change raises max_connections in %s to %d. If you use that file, restart "+
-			"Postgres before you start more nodes: docker-compose up -d db", composeFile, needed)}
+		return []string{fmt.Sprintf("this change raises max_connections in %s to %d. If you use that file, run "+
+			"'docker-compose up -d db' to restart Postgres before you start more nodes", composeFile, needed)}
 	default:
 		return []string{fmt.Sprintf("%s has been customized, so check that its nodes' Postgres server has "+
 			"max_connections=%d or more", composeFile, needed)}
