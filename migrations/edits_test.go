@@ -62,7 +62,10 @@ func editedSchema() string {
 func runSchema(t *testing.T, o migrations.Options, schema string) (statements, warnings []string) {
 	t.Helper()
 	o.OnNote = func(text string) {
-		if strings.HasPrefix(text, "warning:") {
+		if strings.HasPrefix(text, "warning:") || strings.HasPrefix(text, "note:") {
+			t.Errorf("OnNote got %q, want no prefix, because callers add their own", text)
+		}
+		if !strings.Contains(text, "pg_dump") { // partitioning always gives advice on backups
 			warnings = append(warnings, text)
 		}
 	}

@@ -54,8 +54,7 @@ type Options struct {
 	// Progress, if not nil, is called periodically during a long statement with the elapsed time.
 	Progress func(statement string, running time.Duration)
 	// OnNote, if not nil, is called with advice about a side effect of the statements, such as on backups, and with
-	// each part of schema.hcl that is not applied. The text starts with "note: " or "warning: ", respectively. OnNote is
-	// called before the statements are committed.
+	// each part of schema.hcl that is not applied. It is called before the statements are committed.
 	OnNote func(text string)
 
 	schema []byte // overrides schema.hcl in tests

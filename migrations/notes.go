@@ -23,7 +23,7 @@ func (m *migration) noteNewRole(name string) {
 
 func (m *migration) note(text string) {
 	if m.onNote != nil {
-		m.onNote("note: " + text)
+		m.onNote(text)
 	}
 }
 
@@ -34,7 +34,5 @@ func (m *migration) warnIgnored(object string, fix ...string) {
 }
 
 func (m *migration) warn(format string, arguments ...any) {
-	if m.onNote != nil {
-		m.onNote("warning: " + fmt.Sprintf(format, arguments...))
-	}
+	m.note(fmt.Sprintf(format, arguments...))
 }

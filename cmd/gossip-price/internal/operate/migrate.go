@@ -76,7 +76,7 @@ security that hides rows, and months without a partition.`,
 		statements, err := migrate(c.Context(), env, migrations.Options{
 			DatabaseURL: cfg.StoreURL(), NodeURL: cfg.NodeDatabaseURL,
 			Decimals: input.Trim(*decimals), Partition: *partition, PlanOnly: *plan,
-			OnNote: func(text string) { fmt.Fprintln(&notes, text) },
+			OnNote: func(text string) { fmt.Fprintln(&notes, "warning:", text) },
 		})
 		if err != nil {
 			return err
