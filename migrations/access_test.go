@@ -52,7 +52,10 @@ func TestAuditFindsUnsafeAccessAndSuggestsFixes(t *testing.T) {
 		t.Run(name, func(t *testing.T) { // roles belong to the server, so the cases can't share one
 			t.Parallel()
 			owner, node := postgrestest.Start(t).NodeDatabase(t)
-			do(t, owner, "CREATE ROLE other; REVOKE CREATE ON SCHEMA public FROM PUBLIC")
+			if needsNewerServer(t, owner, c.setup) {
+				t.Skip("this case needs Postgres 14 or later")
+			}
+			do(t, owner, "CREATE ROLE other; "+revokePublicCreate)
 			migrate(t, owner, node)
 			do(t, owner, c.setup)
 			findings := audit(t, node)

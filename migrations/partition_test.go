@@ -199,6 +199,7 @@ func partitionByHand(t *testing.T, owner, node string) {
 }
 
 func partitionDefaultPrivileges(t *testing.T, owner, node string) {
+	do(t, owner, revokePublicCreate)
 	migrate(t, owner, node)
 	do(t, owner, "ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC; GRANT SELECT ON prices TO PUBLIC")
 	partitionByMonth(t, owner, node)

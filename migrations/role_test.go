@@ -57,6 +57,16 @@ func TestNodeRoleGetsExactlyThePrivilegesItNeeds(t *testing.T) {
 	}
 }
 
+// revokePublicCreate gives a database the default of Postgres 15 and later. On older servers, the audit advises it.
+const revokePublicCreate = "REVOKE CREATE ON SCHEMA public FROM PUBLIC"
+
+// needsNewerServer reports whether a statement uses pg_write_all_data on Postgres 13, which has no such role.
+func needsNewerServer(t *testing.T, owner, statement string) bool {
+	t.Helper()
+	return strings.Contains(statement, "pg_write_all_data") &&
+		queryValue(t, owner, "SELECT count(to_regrole('pg_write_all_data'))") == "0"
+}
+
 // migrate applies the migration with a node URL.
 func migrate(t *testing.T, owner, node string) []string {
 	t.Helper()
@@ -135,6 +145,7 @@ func upToDate(t *testing.T, owner, node string) {
 
 // roleForbiddenStatements tries everything that a node must not be able to do.
 func roleForbiddenStatements(t *testing.T, owner, node string) {
+	do(t, owner, revokePublicCreate)
 	migrate(t, owner, node)
 	insert(t, owner)
 	for _, statement := range []string{
@@ -212,6 +223,7 @@ func roleInOwnersSchema(t *testing.T, admin, node string) {
 // roleExcessPrivileges checks that migrate revokes privileges granted later on the tables, their columns, the schema
 // or the database, and restores missing ones.
 func roleExcessPrivileges(t *testing.T, owner, node string) {
+	do(t, owner, revokePublicCreate)
 	migrate(t, owner, node)
 	for _, more := range []string{
 		"GRANT ALL ON prices TO %s",
@@ -471,6 +483,9 @@ func rolesRejected(t *testing.T, owner, node string) {
 		ALTER SCHEMA public OWNER TO CURRENT_USER; REVOKE ALL ON prices FROM PUBLIC; REVOKE CREATE ON DATABASE ` + database + ` FROM PUBLIC`
 	number := 0
 	for name, c := range unfitRoles() {
+		if needsNewerServer(t, owner, c[0]) {
+			continue
+		}
 		number++
 		address := renamed(t, node, func(name string) string { return name + strconv.Itoa(number) })
 		migrate(t, owner, address)

@@ -23,6 +23,7 @@ func TestPostgresWorksWithoutSetConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	run(t, owner, "REVOKE EXECUTE ON FUNCTION pg_catalog.set_config(text, text, boolean) FROM PUBLIC")
+	run(t, owner, "REVOKE CREATE ON SCHEMA public FROM PUBLIC") // the default since Postgres 15
 	rows := storetest.Rows(storetest.NewNetwork(t, network, 1, 1).Certify(t, first, 1), network)
 	if done, err := prices.Insert(t.Context(), rows); err != nil || len(done.New) != 1 {
 		t.Errorf("Insert added %d rows, %v; want 1", len(done.New), err)
