@@ -18,7 +18,8 @@ import (
 // Network is a simulated network whose members sign certificates.
 type Network struct {
 	consensus.Policy
-	keys []signing.Key
+	Online int // how many members take part in a round; a quorum by default
+	keys   []signing.Key
 }
 
 // NewNetwork returns a network of n members with random keys, one-second rounds and one pair.
@@ -66,7 +67,7 @@ func Pairs(n int) []price.Pair {
 }
 
 // Certify returns a certificate for a round, with prices starting at base. pairs defaults to the network's
-// pairs. Only the first Quorum members take part.
+// pairs. Only the first members take part (see Online).
 func (w *Network) Certify(t testing.TB, round consensus.Round, base int, pairs ...price.Pair) *consensus.Certificate {
 	t.Helper()
 	if len(pairs) == 0 {
@@ -89,7 +90,8 @@ func (w *Network) certify(
 	t.Helper()
 	policy, now := w.Policy, round.Start()
 	policy.Pairs = pairs
-	engines, messages := make([]*consensus.Engine, policy.Quorum), make([][]byte, policy.Quorum)
+	online := max(w.Online, policy.Quorum)
+	engines, messages := make([]*consensus.Engine, online), make([][]byte, online)
 	for i := range engines {
 		engines[i] = consensus.NewEngine(policy, w.keys[i])
 		quotes := make([]price.Quote, len(pairs))
