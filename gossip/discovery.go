@@ -40,6 +40,7 @@ func (n *Network) startDHT(prefix protocol.ID) (*dht.IpfsDHT, error) {
 		dht.Mode(dht.ModeServer),
 		dht.DisableProviders(),
 		dht.DisableValues(),
+		dht.RoutingTablePersistence(0), // peerStore remembers peers, and decides when to redial them
 		dht.OnRequestHook(chargeRequest),
 	)
 	if err != nil {
