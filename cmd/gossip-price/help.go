@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // helpWidth is the maximum width of help output, in columns.
@@ -17,6 +18,11 @@ func fitHelp(root *cobra.Command) {
 		".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", helpWidth),
 		"for more information about a command.", "for help on a command.",
 	).Replace(root.UsageTemplate()))
+	printUsage := root.UsageFunc()
+	root.SetUsageFunc(func(c *cobra.Command) error {
+		c.Flags().VisitAll(hideBoolValues)
+		return printUsage(c)
+	})
 
 	// Cobra's instructions for these shells are too wide.
 	for shell, instructions := range map[string]string{
@@ -24,6 +30,14 @@ func fitHelp(root *cobra.Command) {
 	} {
 		c, _, _ := root.Find([]string{"completion", shell})
 		c.Long = instructions
+	}
+}
+
+// hideBoolValues makes the help show --json instead of --json[=true|false]. pflag adds that suffix if the value
+// has an IsBoolFlag method.
+func hideBoolValues(f *pflag.Flag) {
+	if f.Value.Type() == "bool" {
+		f.Value = struct{ pflag.Value }{f.Value}
 	}
 }
 

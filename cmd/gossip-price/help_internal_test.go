@@ -24,3 +24,9 @@ func TestHelpFitsTheTerminalWidth(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpShowsBooleanFlagsWithoutValues(t *testing.T) {
+	t.Parallel()
+	expect(t, 0, "      --json  ", "", "", "status", "--help")
+	expect(t, 0, "      --json  ", "", "", "help", "status")
+}
