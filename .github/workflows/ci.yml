@@ -33,9 +33,9 @@ jobs:
       GOMODCACHE: /cache/modules
       GOLANGCI_LINT_CACHE: /cache/lint
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: {fetch-depth: 0} # lint, clients and upgrade build the released commits
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with: # one cache per step, because the steps compile with different flags
           path: /cache
           key: go-${{ matrix.step }}-${{ hashFiles('go.sum', 'scripts/tools/*.sum', 'scripts/release-toolchain.txt', '.github/workflows/ci.yml') }}
@@ -53,8 +53,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with: {go-version-file: go.mod, cache: false}
       # As root, the test runs each party as a different user. Compose 2.38 sometimes fails a build with Bake.
       - run: sudo env "PATH=$PATH" "NO_SKIPS=$NO_SKIPS" COMPOSE_BAKE=false .ci/run compose
