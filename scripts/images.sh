@@ -12,7 +12,7 @@ readonly PINNED='[a-z][a-z./-]*:[A-Za-z0-9._-]+@sha256:[0-9a-f]{64}'
 main() {
   local image digest
   local -a files images
-  mapfile -t files < <(grep -rlE --exclude-dir=.git "$PINNED" .)
+  mapfile -t files < <(grep -rlE --exclude-dir=.git --exclude-dir=testdata "$PINNED" .)
   mapfile -t images < <(grep -hoE "$PINNED" "${files[@]}" | cut -d@ -f1 | sort -u)
   for image in "${images[@]}"; do
     digest=$(docker pull "$image" | sed -n 's/^Digest: //p')
