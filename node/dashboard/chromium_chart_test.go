@@ -32,7 +32,7 @@ func openChart(t *testing.T) (b *browser, place func(fraction float64) (x, y flo
 // expectReadout checks that the readout shows the round at the given time, and that a screen reader gets the same.
 func (b *browser) expectReadout(t *testing.T, what, clock string) {
 	t.Helper()
-	b.run(t, chromedp.Evaluate(`new Promise(done => requestAnimationFrame(() => setTimeout(done)))`, nil, awaited))
+	b.run(t, chromedp.Evaluate[chromedp.Void](`new Promise(done => requestAnimationFrame(() => setTimeout(done)))`, awaited))
 	shown := evaluate[string](t, b, `document.querySelector('.readout').innerText`)
 	spoken := evaluate[string](t, b, `document.querySelector('[role=slider]').ariaValueText`)
 	want := "2026-01-02 " + clock + "Z: 93,"
@@ -41,7 +41,7 @@ func (b *browser) expectReadout(t *testing.T, what, clock string) {
 	}
 }
 
-func awaited(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }
+func awaited(p *runtime.EvaluateParams) { p.AwaitPromise = new(true) }
 
 func TestChartReadoutFollowsMouseKeyboardAndTouch(t *testing.T) {
 	t.Parallel()
@@ -49,33 +49,33 @@ func TestChartReadoutFollowsMouseKeyboardAndTouch(t *testing.T) {
 	b.expectReadout(t, "at first", "12:00:00")
 
 	x, y := place(0.38)
-	b.run(t, chromedp.MouseEvent(input.MouseMoved, x, y))
+	b.run(t, chromedp.MouseEvent(chromedp.MouseMoved, x, y))
 	b.expectReadout(t, "mouse", "11:30:00")
 	b.screenshot(t, "pointed")
-	b.run(t, chromedp.MouseEvent(input.MouseMoved, 5, 5))
+	b.run(t, chromedp.MouseEvent(chromedp.MouseMoved, 5, 5))
 	b.expectReadout(t, "the mouse has left", "12:00:00")
 
-	b.run(t, chromedp.Evaluate(`document.querySelector('.periods a:last-child').focus()`, nil), chromedp.KeyEvent(kb.Tab))
+	b.run(t, chromedp.Evaluate[chromedp.Void](`document.querySelector('.periods a:last-child').focus()`), chromedp.KeyEvent(kb.Tab))
 	b.run(t, chromedp.KeyEvent(kb.ArrowLeft))
 	b.expectReadout(t, "left arrow", "11:50:00")
 	b.run(t, chromedp.KeyEvent(kb.Home+kb.ArrowLeft+kb.ArrowRight))
 	b.expectReadout(t, "home, left, right", "11:20:00")
 	const update = `new Promise(done => document.addEventListener('updated', () => done(), { once: true }))`
-	b.run(t, chromedp.Evaluate(update, nil, awaited))
+	b.run(t, chromedp.Evaluate[chromedp.Void](update, awaited))
 	b.expectReadout(t, "after an update", "11:20:00")
 	b.run(t, chromedp.KeyEvent(kb.Tab))
 	b.expectReadout(t, "the focus has left", "12:00:00")
 
-	b.run(t, emulation.SetTouchEmulationEnabled(true))
-	touch := func(kind input.TouchType, fraction float64) {
+	b.run(t, call(emulation.SetTouchEmulationEnabled, emulation.SetTouchEmulationEnabledParams{Enabled: true}))
+	touch := func(kind input.DispatchTouchEventType, fraction float64) {
 		x, y := place(fraction)
-		b.run(t, input.DispatchTouchEvent(kind, []*input.TouchPoint{{X: x, Y: y}}))
+		b.run(t, call(input.DispatchTouchEvent, input.DispatchTouchEventParams{Type: kind, TouchPoints: []*input.TouchPoint{{X: x, Y: y}}}))
 	}
-	touch(input.TouchStart, 0.05)
+	touch(input.DispatchTouchEventTypeTouchStart, 0.05)
 	b.expectReadout(t, "finger", "11:10:00")
-	touch(input.TouchMove, 0.3)
-	touch(input.TouchMove, 0.6)
-	b.run(t, input.DispatchTouchEvent(input.TouchEnd, []*input.TouchPoint{}))
+	touch(input.DispatchTouchEventTypeTouchMove, 0.3)
+	touch(input.DispatchTouchEventTypeTouchMove, 0.6)
+	b.run(t, call(input.DispatchTouchEvent, input.DispatchTouchEventParams{Type: input.DispatchTouchEventTypeTouchEnd}))
 	b.expectReadout(t, "the finger has slid, and is lifted", "11:40:00")
 	b.expectNoErrorsOrExternalRequests(t)
 }
@@ -83,9 +83,9 @@ func TestChartReadoutFollowsMouseKeyboardAndTouch(t *testing.T) {
 func TestChartReadoutWorksWithoutJavaScript(t *testing.T) {
 	t.Parallel()
 	b, place := openChart(t)
-	b.run(t, emulation.SetScriptExecutionDisabled(true), chromedp.Reload())
+	b.run(t, call(emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true}), chromedp.Reload())
 	x, y := place(0.38)
-	b.run(t, chromedp.MouseEvent(input.MouseMoved, x, y))
+	b.run(t, chromedp.MouseEvent(chromedp.MouseMoved, x, y))
 	shown := evaluate[string](t, b, `[...document.querySelectorAll('.hit text, .readout')]
 		.filter(e => e.checkVisibility({ visibilityProperty: true })).map(e => e.textContent).join()`)
 	if !strings.HasPrefix(shown, "2026-01-02 11:30:00Z: 93,") || strings.Contains(shown, "12:00:00") {

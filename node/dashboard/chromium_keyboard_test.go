@@ -41,10 +41,10 @@ func TestTablesScrollByKeyboardOnAPhone(t *testing.T) {
 		if found := evaluate[[]string](t, b, inaccessibleTables); len(found) > 0 {
 			t.Fatalf("want a tab stop and a name for tables %q", found)
 		}
-		b.run(t, chromedp.Evaluate(`document.querySelector('.round summary').click()
+		b.run(t, chromedp.Evaluate[chromedp.Void](`document.querySelector('.round summary').click()
 			window.table = document.querySelector('`+table+`')
 			table.addEventListener('scrollend', () => window.scrolled = table.scrollLeft)
-			document.querySelector('`+previousStop+`').focus()`, nil), chromedp.KeyEvent(kb.Tab))
+			document.querySelector('`+previousStop+`').focus()`), chromedp.KeyEvent(kb.Tab))
 		b.requireTrue(t, table, `table.scrollWidth > table.clientWidth`, `document.activeElement === table`,
 			`getComputedStyle(table).outlineStyle === 'solid'`)
 		b.run(t, chromedp.KeyEvent(kb.ArrowRight), until(`window.scrolled > 0`))

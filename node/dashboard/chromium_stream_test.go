@@ -59,8 +59,8 @@ function ask() {
 func (b *browser) await(t *testing.T, condition string) {
 	t.Helper()
 	const closed = "source.readyState == EventSource.CLOSED"
-	poll := chromedp.Poll(condition+" || "+closed, nil, chromedp.WithPollingTimeout(time.Minute))
-	err := chromedp.Run(b.ctx, poll)
+	poll := chromedp.Poll[chromedp.Void](condition+" || "+closed, chromedp.WithPollingTimeout(time.Minute))
+	err := chromedp.Do(b.ctx, poll)
 	if err != nil || evaluate[bool](t, b, closed) {
 		t.Fatalf("want %s, got %v (error: %v)", condition, evaluate[any](t, b, "seen"), err)
 	}
@@ -90,7 +90,7 @@ func TestBrowserStreamSurvivesNodeRestart(t *testing.T) {
 
 	server, _ = startAPI(t, addr, site.URL)
 	b.await(t, "seen.open >= 2")
-	b.run(t, chromedp.Evaluate("ask()", nil))
+	b.run(t, chromedp.Evaluate[chromedp.Void]("ask()"))
 	b.await(t, "seen.retryAfter == '1'")
 
 	feed = api.NewFeed(time.Now(), node.Recorded)

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
@@ -49,7 +50,7 @@ func browse(t *testing.T) *browser {
 		chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()), chromedp.NoFirstRun, chromedp.NoDefaultBrowserCheck,
 		chromedp.Headless, chromedp.DisableGPU, chromedp.Flag("disable-background-networking", true),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true),
-		chromedp.WSURLReadTimeout(time.Minute),
+		chromedp.StartTimeout(time.Minute),
 	)
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // the sandbox doesn't run as root
@@ -65,8 +66,10 @@ func browse(t *testing.T) *browser {
 		stop()
 		done()
 	})
-	chromedp.ListenTarget(b.ctx, b.record)
-	b.run(t, log.Enable(), network.Enable())
+	if err := chromedp.Listen(b.ctx, b.record); err != nil {
+		t.Fatal(err)
+	}
+	b.run(t, call(log.Enable, cdp.Empty{}), call(network.Enable, network.EnableParams{}))
 	return b
 }
 
@@ -75,7 +78,7 @@ func (b *browser) record(event any) {
 	defer b.mu.Unlock()
 	switch e := event.(type) {
 	case *runtime.EventExceptionThrown:
-		b.console = append(b.console, e.ExceptionDetails.Error())
+		b.console = append(b.console, (&chromedp.ExceptionError{ExceptionDetails: e.ExceptionDetails}).Error())
 	case *log.EventEntryAdded:
 		b.console = append(b.console, e.Entry.Text+" "+e.Entry.URL)
 	case *network.EventRequestWillBeSent:
@@ -83,25 +86,36 @@ func (b *browser) record(event any) {
 	}
 }
 
-func (b *browser) run(t *testing.T, actions ...chromedp.Action) {
+func (b *browser) run(t *testing.T, actions ...chromedp.Action[chromedp.Void]) {
 	t.Helper()
-	if err := chromedp.Run(b.ctx, actions...); err != nil {
+	if err := chromedp.Do(b.ctx, actions...); err != nil {
 		t.Fatal(err)
 	}
 }
 
+// call returns an action that sends a DevTools command.
+func call[P any](command cdp.Command[P, cdp.Empty], params P) chromedp.Action[chromedp.Void] {
+	return func(ctx context.Context, tab *chromedp.Target) (chromedp.Void, error) {
+		return cdp.Call(ctx, tab, command, params)
+	}
+}
+
 // evaluate returns the value of a JavaScript expression in the page.
-func evaluate[T any](t *testing.T, b *browser, expression string) (value T) {
+func evaluate[T any](t *testing.T, b *browser, expression string) T {
 	t.Helper()
-	b.run(t, chromedp.Evaluate(expression, &value))
+	value, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](expression))
+	if err != nil {
+		t.Fatal(err)
+	}
 	return value
 }
 
 // visit opens a page at the given width, in the light or dark color scheme.
 func (b *browser) visit(t *testing.T, url string, width int64, scheme string) {
 	t.Helper()
+	features := []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}
 	b.run(t,
-		emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}),
+		call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: features}),
 		chromedp.EmulateViewport(width, 844), chromedp.Navigate(url), chromedp.WaitVisible("footer"))
 }
 
@@ -255,7 +269,7 @@ func (b *browser) inspect(t *testing.T, name, url string, width int64, scheme st
 	if evaluate[bool](t, b, priceIsFarDown) {
 		t.Errorf("%s: the price is not the first thing on the page", name)
 	}
-	b.run(t, chromedp.Evaluate(`document.querySelectorAll('details, input').forEach(e => e.open = e.checked = true)`, nil))
+	b.run(t, chromedp.Evaluate[chromedp.Void](`document.querySelectorAll('details, input').forEach(e => e.open = e.checked = true)`))
 	if wide := evaluate[int64](t, b, `document.documentElement.scrollWidth`); wide > width {
 		t.Errorf("%s: the page is %d px wide, want at most %d", name, wide, width)
 	}
@@ -265,7 +279,7 @@ func (b *browser) inspect(t *testing.T, name, url string, width int64, scheme st
 	if evaluate[bool](t, b, isMisaligned) {
 		t.Errorf("%s: the prices in the pair list are not aligned", name)
 	}
-	b.run(t, chromedp.Evaluate(`scrollTo(0, 1e6)`, nil))
+	b.run(t, chromedp.Evaluate[chromedp.Void](`scrollTo(0, 1e6)`))
 	if strings.HasPrefix(name, "replay") && !evaluate[bool](t, b, showsRecordedBanner) {
 		t.Errorf("%s: the recorded-prices banner is not visible after scrolling to the end", name)
 	}
@@ -284,8 +298,10 @@ func (b *browser) screenshot(t *testing.T, name string) {
 	if dir == "" {
 		return
 	}
-	var png []byte
-	b.run(t, chromedp.FullScreenshot(&png, 100))
+	png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
+	if err != nil {
+		t.Fatal(err)
+	}
 	if err := os.WriteFile(filepath.Join(dir, name+".png"), png, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -301,8 +317,8 @@ func (s *switchableHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // until waits until a JavaScript expression is true in the page.
-func until(expression string) chromedp.Action {
-	return chromedp.Poll(expression, nil, chromedp.WithPollingTimeout(browserTimeout))
+func until(expression string) chromedp.Action[chromedp.Void] {
+	return chromedp.Poll[chromedp.Void](expression, chromedp.WithPollingTimeout(browserTimeout))
 }
 
 // The script updates the page under any base path, and keeps what the reader has expanded and focused. If the node
@@ -318,10 +334,10 @@ func TestPageUpdatesInPlace(t *testing.T) {
 	if got := evaluate[string](t, b, `document.getElementById('members').innerText`); strings.Contains(got, "clock") {
 		t.Errorf("got %q, want no routine details", got)
 	}
-	b.run(t, chromedp.Evaluate(`window.round = document.querySelector('.round');
+	b.run(t, chromedp.Evaluate[chromedp.Void](`window.round = document.querySelector('.round');
 		document.getElementById('member-details').click();
 		round.querySelector('summary').click();
-		window.link = document.querySelector('.periods a'); link.focus()`, nil))
+		window.link = document.querySelector('.periods a'); link.focus()`))
 
 	next := unhealthy(t, 4)
 	next.recorded = true
@@ -372,8 +388,8 @@ func TestEachPeriodLinkShowsLineWithinChart(t *testing.T) {
 	t.Cleanup(server.Close)
 	b.visit(t, server.URL, 360, "light")
 	for _, name := range []string{"Hour", "Day", "Week", "Month", "Latest"} {
-		b.run(t, chromedp.Click(`//nav/a[text()="`+name+`"]`, chromedp.BySearch),
-			chromedp.WaitVisible(`//nav/a[@aria-current and text()="`+name+`"]`, chromedp.BySearch), chromedp.WaitVisible("footer"))
+		b.run(t, chromedp.Click(`//nav/a[text()="`+name+`"]`),
+			chromedp.WaitVisible(`//nav/a[@aria-current and text()="`+name+`"]`), chromedp.WaitVisible("footer"))
 		if !evaluate[bool](t, b, `(() => {
 			const inside = (a, b) => a.left >= b.left - 10 && a.right <= b.right + 10 && a.top >= b.top && a.bottom <= b.bottom
 			const chart = document.querySelector('.plot').getBoundingClientRect()

@@ -73,12 +73,11 @@ func TestPageFollowsTwentyPairsThroughARestart(t *testing.T) {
 	roster := must(os.ReadFile(s.dir + "/devnet/roster.txt"))
 	writeFile(t, files+"/index.html", fmt.Sprintf(applicationPage, "https://"+s.proxy, roster, pairs))
 	browser := newBrowser(t)
-	if err := chromedp.Run(browser, chromedp.Navigate(origin.URL)); err != nil {
+	if err := chromedp.Do(browser, chromedp.Navigate(origin.URL)); err != nil {
 		t.Fatal(err)
 	}
 	awaitPrices := func(when string) {
-		var result string
-		err := chromedp.Run(browser, chromedp.Poll(fmt.Sprintf("window.result?.(%d)", time.Now().UnixMilli()), &result,
+		result, err := chromedp.Run(browser, chromedp.Poll[string](fmt.Sprintf("window.result?.(%d)", time.Now().UnixMilli()),
 			chromedp.WithPollingInterval(100*time.Millisecond), chromedp.WithPollingTimeout(timeout)))
 		if err != nil || result != "ok" {
 			t.Fatalf("%s: got %q (error: %v), want three new prices for every pair", when, result, err)

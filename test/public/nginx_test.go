@@ -229,7 +229,7 @@ func testCommands(t *testing.T, s *site) {
 func newBrowser(t *testing.T) context.Context {
 	options := []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath("chromium"), chromedp.UserDataDir(t.TempDir()), chromedp.NoFirstRun, chromedp.Headless,
-		chromedp.DisableGPU, chromedp.IgnoreCertErrors, chromedp.WSURLReadTimeout(timeout),
+		chromedp.DisableGPU, chromedp.IgnoreCertErrors, chromedp.StartTimeout(timeout),
 		chromedp.Flag("disable-background-networking", true), chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 		chromedp.Flag("no-sandbox", os.Geteuid() == 0), // the sandbox doesn't run as root
@@ -249,7 +249,7 @@ func testPage(t *testing.T, s *site) {
 	var mu sync.Mutex
 	var problems []string
 	loaded := map[network.ResourceType]int{}
-	chromedp.ListenTarget(ctx, func(event any) {
+	err := chromedp.Listen(ctx, func(event any) {
 		mu.Lock()
 		defer mu.Unlock()
 		switch e := event.(type) {
@@ -259,10 +259,13 @@ func testPage(t *testing.T, s *site) {
 			loaded[e.Type]++
 		}
 	})
-	err := chromedp.Run(ctx,
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = chromedp.Do(ctx,
 		chromedp.Navigate("https://"+s.proxy),
-		chromedp.Evaluate(`var updates = 0; document.addEventListener('updated', () => updates++)`, nil),
-		chromedp.Poll(`updates >= 2`, nil, chromedp.WithPollingInterval(100*time.Millisecond)))
+		chromedp.Evaluate[chromedp.Void](`var updates = 0; document.addEventListener('updated', () => updates++)`),
+		chromedp.Poll[chromedp.Void](`updates >= 2`, chromedp.WithPollingInterval(100*time.Millisecond)))
 	mu.Lock()
 	defer mu.Unlock()
 	if err != nil || len(problems) > 0 || loaded[network.ResourceTypeStylesheet] == 0 {
