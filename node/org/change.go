@@ -353,7 +353,7 @@ func (c *change) quorumWarnings() []string {
 func (c *change) fileWarnings() []string {
 	compose, exists := c.dir.files[composeFile]
 	edited, recognized := editCompose(compose, c.newMembers)
-	warnings := connectionWarnings(compose, edited)
+	warnings := connectionWarnings(edited)
 	if exists && !recognized {
 		warnings = append(warnings, fmt.Sprintf("%s has been customized and was not updated. Every node, including "+
 			"the bootstrap node, needs a service with the volume %s and the environment variable %s",

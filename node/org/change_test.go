@@ -310,7 +310,7 @@ func TestChangeUpgradesFirstReleaseDirectory(t *testing.T) {
 	}
 	// A roster change leaves resource limits, privileges and health checks alone, because changing them would
 	// restart the containers.
-	const limits = `(?m)^ +mem_limit:.*\n|^    (?:user|read_only|cap_drop|security_opt|tmpfs):.*\n` +
+	const limits = `(?m)^ +mem_limit:.*\n|^.*max_connections.*\n|^    (?:user|read_only|cap_drop|security_opt|tmpfs):.*\n` +
 		`|bootstrap: \{condition: \w+|^  #.*\n  healthcheck:.*\n` +
 		`|^    environment:\n(?:      PG.*\n)+|^    depends_on:\n      db-volume:.*\n\n  db-volume:.*\n(?:    .*\n)+`
 	incidental := regexp.MustCompile(limits + `|^#.*\n|#.*|image:.*|/p2p/\w+|:\?[^}]*`)

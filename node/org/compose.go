@@ -20,8 +20,8 @@ const (
     volumes: ["%[1]s:/data", ` + rosterMount + "]\n"
 )
 
-// editCompose mounts the roster in every node, adds a service for each new member whose key is in the directory,
-// and allows enough database connections. If it doesn't recognize the file's layout, it returns the file unchanged.
+// editCompose mounts the roster in every node, and adds a service for each new member whose key is in the
+// directory. If it doesn't recognize the file's layout, it returns the file unchanged.
 func editCompose(original string, newMembers []newMember) (text string, recognized bool) {
 	text, recognized = mountRoster(original)
 	for _, n := range newMembers {
@@ -32,7 +32,7 @@ func editCompose(original string, newMembers []newMember) (text string, recogniz
 	if !recognized {
 		return original, false
 	}
-	return allowConnections(text), true
+	return text, true
 }
 
 const (
@@ -41,55 +41,22 @@ const (
 	spareConnections   = 20  // for superusers, migrate, backups and readers
 )
 
-// neededConnections returns the max_connections for a Compose file's nodes. It rounds up to a multiple of the
-// default, because each change restarts Postgres.
-func neededConnections(compose string) int {
-	needed := strings.Count(compose, "<<: *node")*nodeConnections + spareConnections
-	return (needed + defaultConnections - 1) / defaultConnections * defaultConnections
-}
+var connectionLimit = regexp.MustCompile(`(?m)^[^#\n]*\bmax_connections=(\d+)`)
 
-var (
-	dbService       = regexp.MustCompile(`(?m)^  db:\n(?:(?: *(?:#.*)?\n)*    .*\n)+`)
-	connectionLimit = regexp.MustCompile(`(?m)^([^#\n]*\bmax_connections=)(\d+)`)
-)
-
-// allowedConnections returns the max_connections of a Compose file's database.
-func allowedConnections(compose string) int {
-	match := connectionLimit.FindStringSubmatch(dbService.FindString(compose))
-	if match == nil {
-		return defaultConnections
+// connectionWarnings warns if a Compose file has more nodes than its database allows for.
+func connectionWarnings(compose string) []string {
+	allowed := defaultConnections
+	if match := connectionLimit.FindStringSubmatch(compose); match != nil {
+		allowed, _ = strconv.Atoi(match[1]) // only digits
 	}
-	allowed, _ := strconv.Atoi(match[2]) // only digits
-	return allowed
-}
-
-// allowConnections raises the database's max_connections if its nodes need more. It doesn't add the setting to a
-// custom command.
-func allowConnections(text string) string {
-	needed := neededConnections(text)
-	if needed <= allowedConnections(text) {
-		return text
-	}
-	db := dbService.FindString(text)
-	edited := connectionLimit.ReplaceAllString(db, "${1}"+strconv.Itoa(needed))
-	if !strings.Contains(db, "\n    command:") {
-		edited = strings.Replace(db, "\n", fmt.Sprintf("\n    command: [\"-c\", \"max_connections=%d\"]\n", needed), 1)
-	}
-	return strings.Replace(text, db, edited, 1)
-}
-
-// connectionWarnings says what to do if an edit leaves the running database with too few connections.
-func connectionWarnings(original, edited string) []string {
-	switch needed := neededConnections(edited); {
-	case needed <= allowedConnections(original):
+	nodes := strings.Count(compose, "<<: *node")
+	needed := nodes*nodeConnections + spareConnections
+	if needed <= allowed {
 		return nil
-	case needed <= allowedConnections(edited):
-		return []string{fmt.Sprintf("this change raises max_connections in %s to %d. If you use that file, run "+
-			"'docker-compose up -d db' to restart Postgres before you start more nodes", composeFile, needed)}
-	default:
-		return []string{fmt.Sprintf("%s has been customized, so check that its nodes' Postgres server has "+
-			"max_connections=%d or more", composeFile, needed)}
 	}
+	return []string{fmt.Sprintf(`the %d nodes in %s may run out of database connections. Give its db service `+
+		`'command: ["-c", "max_connections=%d"]' or a higher limit, and run 'docker-compose up -d db'`,
+		nodes, composeFile, needed)}
 }
 
 // mountRoster adds the roster volume and GP_ROSTERFILE to a Compose file written by release 64e38eb.

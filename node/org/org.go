@@ -168,7 +168,6 @@ func (p templateData) render() (map[string]string, error) {
 			files[name] = b.String()
 		}
 	}
-	files[composeFile] = allowConnections(files[composeFile])
 	return files, nil
 }
 

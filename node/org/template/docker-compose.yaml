@@ -25,6 +25,7 @@ x-node: &node
 services:
   db:
     image: &postgres ${POSTGRES_IMAGE:-postgres:17.11@sha256:2d2b8998d31037bf721cfdf764d76ba74171b4fab3431b7f72c27c56ddbdf9e3}
+    command: ["-c", "max_connections=200"] # five for each of up to 36 nodes, and 20 to spare
     restart: unless-stopped
     stop_signal: SIGINT # fast shutdown: don't wait for clients to disconnect
     user: postgres # owns the data directory, so it needs neither root nor capabilities
