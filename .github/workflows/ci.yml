@@ -22,7 +22,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix: # the steps of .ci/run --all, except compose
-        step: [test, lint, clients, foundry, race, bidding, upgrade, scenarios, slow, fuzz, outages, chaos, faults, alerts, release]
+        step: [test, lint, clients, foundry, race, bidding, upgrade, scenarios, slow, postgres13, fuzz, outages, chaos, faults, alerts, release]
     runs-on: ubuntu-latest
     container: # runs as root on Debian, so that .ci/run can install missing dependencies
       image: golang:1.26.11-bookworm@sha256:dc40a13b61304647ed7e5d581d246b86413dfc29d63c6d018310feb93cd98fc0
@@ -40,7 +40,7 @@ jobs:
           path: /cache
           key: go-${{ matrix.step }}-${{ hashFiles('go.sum', 'scripts/tools/*.sum', 'scripts/release-toolchain.txt', '.github/workflows/ci.yml') }}
           restore-keys: go-${{ matrix.step }}-
-      - if: matrix.step == 'release' # scripts/release.sh installs its C toolchain with micromamba
+      - if: matrix.step == 'release' || matrix.step == 'postgres13' # for the C toolchain, and for Postgres
         uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: {micromamba-version: 2.9.0-0, init-shell: none, generate-run-shell: false}
       - if: matrix.step == 'release' # keeps the toolchain and the compiled musl between runs
