@@ -31,6 +31,10 @@ const (
 	// seenTTL is how long gossipsub remembers a message for deduplication.
 	seenTTL = 120 * time.Second
 
+	// In a network of at least largeNetwork nodes, each asks only sparseMesh peers to forward messages.
+	largeNetwork = 13
+	sparseMesh   = 3
+
 	// freePenalties is how many gossipsub behavior penalties (P7) a peer can incur without affecting its
 	// score. Gossipsub assigns one for a GRAFT too soon after a PRUNE, or for an announced message that never
 	// arrives. Honest peers incur a few during restarts and partitions.
@@ -114,16 +118,28 @@ func (n *Network) gossipOptions(cfg Config) []pubsub.Option {
 	}
 }
 
-// meshParams returns the default gossipsub parameters, with a slower gossipsub heartbeat if the whole network
-// fits in one mesh. The heartbeat's main job is to announce messages to peers outside the mesh. Without such
-// peers it only grafts newcomers, and flood publishing reaches those in the meantime.
+// meshParams adapts gossipsub's parameters to the number of nodes. If that is unknown, anyone may be able to connect,
+// so it keeps the defaults, which stop strangers from filling a mesh.
 func meshParams(nodes int) pubsub.GossipSubParams {
 	params := pubsub.DefaultGossipSubParams()
 	peers := nodes - 1
 	if nodes > 0 && peers <= params.Dlo {
+		// The heartbeat's main job is to announce messages to peers outside the mesh. If all nodes fit in one mesh,
+		// it only grafts newcomers, and flood publishing reaches those in the meantime.
 		params.HeartbeatInterval = maxTick
 		params.HistoryLength = 2 // in heartbeats; keeps messages cached about as long as the default
 		params.HistoryGossip = 1
+	}
+	if nodes >= largeNetwork {
+		// Flood publishing delivers most messages, so a few copies are enough. Announcements make up for a mesh that
+		// fails; with fewer of them, "bench.sh members" loses prices when links are cut.
+		params.D, params.Dlo = sparseMesh, sparseMesh
+		params.Dout = 0 // gossipsub requires less than D/2, rounded down
+	}
+	if nodes > 0 {
+		// Members behind NAT hear each other only through the reachable ones, which must not prune them. This applies
+		// to a small network too, because its roster can grow without a restart.
+		params.Dhi = wantedPeers
 	}
 	params.HeartbeatInitialDelay = global.UntilTick(params.HeartbeatInterval)
 	return params

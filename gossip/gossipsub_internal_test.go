@@ -15,3 +15,20 @@ func TestHeartbeatIsSlowOnlyInOneMesh(t *testing.T) {
 		}
 	}
 }
+
+func TestMeshSizeDependsOnNetworkSize(t *testing.T) {
+	t.Parallel()
+	type mesh struct{ wanted, outbound, prunedAt int }
+	for nodes, want := range map[int]mesh{
+		0:  {6, 2, 12}, // open to strangers
+		4:  {6, 2, 64},
+		12: {6, 2, 64},
+		13: {3, 0, 64},
+		31: {3, 0, 64},
+	} {
+		params := meshParams(nodes)
+		if got := (mesh{params.D, params.Dout, params.Dhi}); got != want {
+			t.Errorf("%d nodes: mesh = %+v, want %+v", nodes, got, want)
+		}
+	}
+}

@@ -48,7 +48,7 @@ type Config struct {
 	// too large to run a DHT on every node.
 	Static bool
 	// Nodes is the expected number of nodes on the topics, or zero if unknown. It is not a limit: it only
-	// lets gossipsub do less maintenance in a small network.
+	// tunes gossipsub's meshes. Leave it zero if strangers can connect.
 	Nodes int
 	// Topics lists the gossip topics. A node with no topics is a bootstrap node: it does not run gossipsub,
 	// and only helps other nodes discover each other.

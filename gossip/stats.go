@@ -89,7 +89,7 @@ type stats struct {
 
 	mu          sync.Mutex // guards the fields below; gossipsub calls in while holding its own locks
 	counts      Counts
-	mesh        map[meshPeer]struct{} // bounded by gossipsub to about 12 peers per topic
+	mesh        map[meshPeer]struct{} // at most one entry per connected peer and topic
 	lowestScore float64
 }
 
