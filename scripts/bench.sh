@@ -3,6 +3,9 @@
 # It exits with 1 if a result misses its target.
 # usage: scripts/bench.sh cost [FLAG...]
 #          CPU, traffic and latency per signed price, and throughput under overload. -h lists the flags.
+#        scripts/bench.sh members [-members 4,16,31] [-seeds 3] [-only SCENARIO]
+#          Traffic, CPU, delivery and delay by network size, compared with release 6837c82. The scenarios are idle,
+#          healthy, "third down", "5% loss", "half cut" and "behind NAT". It takes about 25 minutes.
 #        scripts/bench.sh age [PATTERN]
 #          Cost of signing, a restart, a backlog, the status page and a mirror, with ten times the history.
 #        scripts/bench.sh month [-days N]
@@ -63,6 +66,11 @@
 # cost    The quorum is three, and rounds last a second. Each node has a full journal in memory: 48 hours of generated
 #         certificates. Each one-minute run includes a certificate sync. Traffic is TCP payload. "-only steady" runs
 #         networks with new and full journals at the same time, and compares their CPU time.
+# members Complete nodes run in virtual time, with QUIC on 20 Mbit/s links, one SQLite database and a quorum of over
+#         two thirds. They start within a few seconds, and find each other through the first one. Each seed measures
+#         one minute, and its fault begins a second before the first round. A chain through all members is never cut.
+#         Traffic is the UDP payload that running nodes send. CPU includes the simulator. Gossipsub picks its meshes
+#         at random, so a seed doesn't repeat exactly.
 # age     Figures are medians of five runs. The smaller history is 4.8 hours of journal for signing and for a node's
 #         restart, 4 monthly partitions for a backlog of 4,000 prices and for the uncached status page, and 5,000
 #         rows for a mirror's restart.
@@ -153,6 +161,10 @@ measure_start() {
 
 case ${1:-} in
   cost) exec go run ./test/cost "${@:2}" ;;
+  members)
+    say "a row of 31 members takes about a minute per seed"
+    measure '^TestNetworksOutperformBaseline$' ./test/scale -args -seeds 3 "${@:2}"
+    ;;
   age)
     need_postgres
     echo '| Operation | History when new | New | With ten times the history | Ratio |'
@@ -210,5 +222,5 @@ case ${1:-} in
     go test -p 1 -run '^$' -bench '^BenchmarkInput' -benchmem -count 3 ./cmd/... ./consensus/roster ./global/... | compare_sizes
     ;;
   start) measure_start "${@:2}" ;;
-  *) die "usage: scripts/bench.sh cost|age|month|load|idle|table|candles|read|mirror|speedup|crises|relay|input|start [ARGUMENT...]" ;;
+  *) die "usage: scripts/bench.sh cost|members|age|month|load|idle|table|candles|read|mirror|speedup|crises|relay|input|start [ARGUMENT...]" ;;
 esac

@@ -110,7 +110,7 @@ need_monitoring() {
 # slow_packages prints the packages that have tests with the build tag slow, except those with their own script.
 slow_packages() {
   grep -rlE --include='*_test.go' '^//go:build.* slow\b|skip\.UnlessSlow' . | xargs dirname | sort -u |
-    grep -vE '^\./test/(faults|chaos|outages|load|crises|age|grafana)$|/inspect$' | xargs go list -tags slow
+    grep -vE '^\./test/(faults|chaos|outages|load|crises|scale|age|grafana)$|/inspect$' | xargs go list -tags slow
 }
 
 # wait_for polls a command until it succeeds, or fails after a timeout: wait_for SECONDS CONDITION COMMAND...

@@ -16,7 +16,6 @@ import (
 
 	"github.com/ethereum/go-ethereum/params"
 
-	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
 	"github.com/gossip-price/gossip-price/test/crises"
@@ -53,7 +52,8 @@ func TestCrashReachesConsumersInTime(t *testing.T) { //nolint:paralleltest // si
 	for _, blockTime := range []time.Duration{ethereumBlock, 2 * time.Second} {
 		m := newFeeMarket(t, calmBaseFee)
 		simulation.Run(t, 4, func(n *simulation.Network) {
-			usePreset(n)
+			n.Settings.Network, n.Log = "test", slog.LevelError+1
+			n.UsePreset()
 			m.open(n.T, blockTime)
 			maxAge := uint32((n.Settings.FetchPriceInterval + time.Minute).Seconds())
 			_, err := m.contract.Transact(m.owner, "configure", n.Settings.Signers, uint8(3), maxAge)
@@ -81,24 +81,6 @@ func TestCrashReachesConsumersInTime(t *testing.T) { //nolint:paralleltest // si
 				spending.Ether(m.paidBy(one))+spending.Ether(m.paidBy(two)))
 		})
 	}
-}
-
-func usePreset(n *simulation.Network) {
-	lines, err := config.Preset("onchain")
-	if err != nil {
-		n.T.Fatal(err)
-	}
-	settings := map[string]string{"GP_NETWORK": "test", "GP_DATABASEURL": n.Settings.DatabaseURL}
-	for _, line := range lines {
-		name, value, _ := strings.Cut(line, "=")
-		settings[name] = value
-	}
-	c, err := config.Parse(settings)
-	if err != nil {
-		n.T.Fatal(err)
-	}
-	c.Signers = n.Settings.Signers
-	n.Settings, n.Log = c, slog.LevelError+1
 }
 
 // runCrash plays a crash. Sockets would stop virtual time, so it hands each relay its node's prices once a second.

@@ -12,8 +12,10 @@ import (
 	"net/http"
 	"net/netip"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -83,6 +85,7 @@ type links struct {
 	loss   float64
 	near   bool
 	cut    func(from, to int) bool
+	sent   [secondHostOffset]int // bytes, by node
 }
 
 // latencies returns the one-way latencies between five regions, in milliseconds. Node i is in region i % 5.
@@ -103,6 +106,7 @@ func (l *links) delay(p *simnet.Packet) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	from, to := number(p.From)%secondHostOffset, number(p.To)%secondHostOffset
+	l.sent[from] += reflect.ValueOf(p).Elem().FieldByName("buf").Len() // simnet doesn't export a packet's size
 	if (l.cut != nil && l.cut(from, to)) || (l.loss > 0 && l.random.Float64() < l.loss) {
 		return lostDelay
 	}
@@ -134,6 +138,20 @@ func (l *links) Cut(between func(from, to int) bool) {
 	l.cut = between
 }
 
+// Sent returns how many bytes of UDP payload a node has sent, including dropped packets.
+func (l *links) Sent(number int) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.sent[number]
+}
+
+// Seed restarts the generator behind latencies, losses and Random.
+func (l *links) Seed(seed uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.random = rand.New(rand.NewPCG(seed, 7))
+}
+
 // Random returns a number in [0, 1) from the network's seeded generator.
 func (l *links) Random() float64 {
 	l.mu.Lock()
@@ -160,7 +178,7 @@ func Run(t *testing.T, nodes int, f func(n *Network)) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		n := &Network{T: t, dir: dir, Settings: config.Default(), Log: slog.LevelInfo}
-		n.Links.random = rand.New(rand.NewPCG(uint64(nodes), 7))
+		n.Links.Seed(uint64(nodes))
 		n.net = &simnet.Simnet{LatencyFunc: n.Links.delay, Logger: slog.New(slog.DiscardHandler)}
 		n.net.Start()
 		defer n.net.Close()
@@ -194,6 +212,22 @@ func (n *Network) check(err error) {
 
 // Policy returns the consensus policy that results from the network's settings.
 func (n *Network) Policy() consensus.Policy { return node.Policy(n.Settings) }
+
+// UsePreset replaces the network's settings with the onchain preset. It keeps the name, database, roster and quorum.
+func (n *Network) UsePreset() {
+	n.T.Helper()
+	lines, err := config.Preset("onchain")
+	n.check(err)
+	settings := map[string]string{"GP_NETWORK": n.Settings.Network, "GP_DATABASEURL": n.Settings.DatabaseURL}
+	for _, line := range lines {
+		name, value, _ := strings.Cut(line, "=")
+		settings[name] = value
+	}
+	c, err := config.Parse(settings)
+	n.check(err)
+	c.Signers, c.MinimumSignerCount = n.Settings.Signers, n.Settings.MinimumSignerCount
+	n.Settings = c
+}
 
 // SetPairs replaces the network's pairs with count generated ones.
 func (n *Network) SetPairs(count int) {
