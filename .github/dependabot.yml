@@ -1,4 +1,4 @@
-# Each entry opens at most one pull request a month. The recorded releases in test/released/testdata must not
+# Each group opens at most one pull request a month. The recorded releases in test/released/testdata must not
 # change, so directories are listed by name.
 #
 # Update these by hand: the Go image, which the Dockerfile and the workflows share (see scripts/images.sh), and
@@ -9,6 +9,8 @@ updates:
     directory: /
     schedule: {interval: monthly}
     groups:
+      # The tests compile only if go-ethereum and go-libp2p agree on webtransport-go, which must not delay the rest.
+      ethereum: {patterns: [github.com/ethereum/go-ethereum]}
       go: {patterns: ["*"]}
 
   - package-ecosystem: gomod # separate, so that new linter findings don't delay the libraries
