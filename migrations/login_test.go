@@ -219,6 +219,12 @@ func TestCertificateLoginWorksFromURLAndEnvironment(t *testing.T) {
 	t.Setenv("PGSSLKEY", client.Key)
 	check(node)
 	check(strings.Replace(node, "@", "@"+postgrestest.BlackHole(t)+",", 1)) // only the second host is up
+
+	prices := openStore(t, node)
+	copyFile(t, client.Cert, postgrestest.NewCertificate(t, "cert_node").Cert)
+	if err := reconnect(t, owner, prices); err != nil {
+		t.Errorf("reconnecting with a new PGSSLCERT and the old key: %v, want nil", err)
+	}
 }
 
 // Anyone can get a certificate from a CA that the system trusts, so the name must match too.

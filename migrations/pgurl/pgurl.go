@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"net"
 	"net/url"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -85,7 +86,8 @@ type credentials struct {
 }
 
 // reload applies the current contents of the credential files to a new connection. During a rotation, a file
-// may be missing or a key may not match its certificate. The connection then uses the previous credentials.
+// may be missing or a key may not match its certificate. The connection then uses the previous credentials,
+// within the limits of loadKeyPair.
 func (c *credentials) reload(_ context.Context, connection *pgx.ConnConfig) error {
 	fresh, err := pgx.ParseConfig(c.databaseURL)
 	keyPair := loadKeyPair(c.databaseURL)
@@ -128,19 +130,26 @@ func (c *credentials) updateTLS(old, fresh *tls.Config) *tls.Config {
 	return old
 }
 
-// loadKeyPair returns the client certificate that a URL names, or nil if it can't be loaded. pgx keeps no copy,
-// and so can't connect while only one of the two files has been renewed. An encrypted key, or files that are named
-// outside the URL, are left to pgx.
+// loadKeyPair returns the client certificate that a URL or the environment names, or nil if it can't be loaded. pgx
+// keeps no copy, and so can't connect while only one of the two files has been renewed. An encrypted key, a service
+// file and the default paths are left to pgx.
 func loadKeyPair(databaseURL string) []tls.Certificate {
 	u, err := input.SplitURL(databaseURL)
 	if err != nil {
 		return nil
 	}
-	certs, keys := u.Query()["sslcert"], u.Query()["sslkey"]
-	if len(certs) != 1 || len(keys) != 1 {
-		return nil
+	query := u.Query()
+	usesService := query.Has("service") || os.Getenv("PGSERVICE") != "" // which overrides the environment
+	path := func(parameter, variable string) string {
+		switch values := query[parameter]; {
+		case len(values) == 1:
+			return values[0]
+		case len(values) == 0 && !usesService:
+			return os.Getenv(variable)
+		}
+		return ""
 	}
-	keyPair, err := tls.LoadX509KeyPair(certs[0], keys[0])
+	keyPair, err := tls.LoadX509KeyPair(path("sslcert", "PGSSLCERT"), path("sslkey", "PGSSLKEY"))
 	if err != nil {
 		return nil
 	}
