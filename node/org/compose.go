@@ -37,6 +37,7 @@ func editCompose(original string, newMembers []newMember) (text string, recogniz
 
 const (
 	defaultConnections = 100 // Postgres's default for max_connections
+	ampleConnections   = 200 // as in the template
 	nodeConnections    = 5   // a pool of four, and one that the server has yet to close
 	spareConnections   = 20  // for superusers, migrate, backups and readers
 )
@@ -56,7 +57,7 @@ func connectionWarnings(compose string) []string {
 	}
 	return []string{fmt.Sprintf(`the %d nodes in %s may run out of database connections. Give its db service `+
 		`'command: ["-c", "max_connections=%d"]' or a higher limit, and run 'docker-compose up -d db'`,
-		nodes, composeFile, needed)}
+		nodes, composeFile, max(needed, ampleConnections))}
 }
 
 // mountRoster adds the roster volume and GP_ROSTERFILE to a Compose file written by release 64e38eb.

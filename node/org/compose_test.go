@@ -17,9 +17,9 @@ func TestAddingNodeWarnsIfConnectionsRunShort(t *testing.T) {
 	}{
 		"as generated":      {org.MaxNodes, generated, ""},
 		"default suffices":  {16, "", ""},
-		"default too low":   {17, "", "max_connections=105"},
-		"commented out":     {17, "# " + generated, "max_connections=105"},
-		"own limit too low": {5, "command: -c max_connections=30", "max_connections=45"},
+		"default too low":   {17, "", "max_connections=200"},
+		"commented out":     {17, "# " + generated, "max_connections=200"},
+		"own limit too low": {5, "command: -c max_connections=30", "max_connections=200"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
