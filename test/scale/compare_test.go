@@ -21,6 +21,7 @@ const (
 	baseline       = "6837c82"
 	largest        = 31
 	maxHealthySent = 0.85 // of the baseline's bytes, in the largest network
+	minDelivered   = 0.99 // in the largest network; the percentiles omit the rest
 	maxHalfCutP95  = 1500 * time.Millisecond
 )
 
@@ -134,6 +135,9 @@ func checkTargets(t *testing.T, size int, s scenario, before, after result) {
 	}
 	if size != largest {
 		return
+	}
+	if float64(len(after.Delays)) < minDelivered*float64(after.Due) {
+		t.Errorf("%s: %d of %d deliveries, want at least %.0f%%", name, len(after.Delays), after.Due, 100*minDelivered)
 	}
 	if ratio := after.meanSent() / before.meanSent(); s.name == "healthy" && ratio > maxHealthySent {
 		t.Errorf("%s: sent %.2f of the baseline's bytes, want at most %.2f", name, ratio, maxHealthySent)
