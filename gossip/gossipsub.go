@@ -34,6 +34,8 @@ const (
 	// In a network of at least largeNetwork nodes, each asks only sparseMesh peers to forward messages.
 	largeNetwork = 13
 	sparseMesh   = 3
+	// maxMesh is the size at which a mesh is pruned. It allows for replacing all of 31 members at once.
+	maxMesh = 64
 
 	// freePenalties is how many gossipsub behavior penalties (P7) a peer can incur without affecting its
 	// score. Gossipsub assigns one for a GRAFT too soon after a PRUNE, or for an announced message that never
@@ -139,7 +141,7 @@ func meshParams(nodes int) pubsub.GossipSubParams {
 	if nodes > 0 {
 		// Members behind NAT hear each other only through the reachable ones, which must not prune them. This applies
 		// to a small network too, because its roster can grow without a restart.
-		params.Dhi = wantedPeers
+		params.Dhi = maxMesh
 	}
 	params.HeartbeatInitialDelay = global.UntilTick(params.HeartbeatInterval)
 	return params
