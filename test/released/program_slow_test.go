@@ -32,9 +32,9 @@ func nodeCommand(t *testing.T, dir, prices string) *exec.Cmd {
 		return strings.HasPrefix(line, "GP_SETTLEPERIOD=") || strings.HasPrefix(line, "GP_FLUSHINTERVAL=")
 	})
 	command.Env = append(command.Env, "HOME="+dir, "GP_DATADIR="+dir, "GP_DATABASEURL=sqlite:"+prices,
-		"GP_APIADDR=127.0.0.1:0", "GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0", "GP_PRICEURL=http://"+closedAddress(t))
-	// The journal remembers its peers' ports, where other tests now run nodes with the same keys.
-	command.Env = append(command.Env, "GP_NETWORKKEY="+strings.Repeat("5a", 32))
+		"GP_APIADDR=127.0.0.1:0", "GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0", "GP_PRICEURL=http://"+closedAddress(t),
+		// The journal remembers its peers' ports, where other tests now run nodes with the same keys.
+		"GP_NETWORKKEY="+strings.Repeat("5a", 32))
 	return command
 }
 
