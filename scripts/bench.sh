@@ -70,7 +70,7 @@
 #         two thirds. They start within a few seconds, and find each other through the first one. Each seed measures
 #         one minute, and its fault begins a second before the first round. A chain through all members is never cut.
 #         Traffic is the UDP payload that running nodes send. CPU includes the simulator. Gossipsub picks its meshes
-#         at random, so a seed doesn't repeat exactly.
+#         at random, so a seed doesn't repeat exactly. If a target is missed by one delivery, try more seeds.
 # age     Figures are medians of five runs. The smaller history is 4.8 hours of journal for signing and for a node's
 #         restart, 4 monthly partitions for a backlog of 4,000 prices and for the uncached status page, and 5,000
 #         rows for a mirror's restart.

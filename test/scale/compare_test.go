@@ -94,7 +94,7 @@ func TestNetworksOutperformBaseline(t *testing.T) { //nolint:paralleltest // it 
 	}
 	released := buildBaseline(t)
 	printRow(t, "Members", "Scenario ("+baseline+" / checkout)", "KB/s per node", "Busiest node", "CPU ms/s per node",
-		"Delivered", "Median delay, s", "95th percentile")
+		"Delivered", "Time to quorum, median s", "95th percentile")
 	printRow(t, slices.Repeat([]string{"---"}, 8)...)
 	for _, size := range sizes {
 		for i, s := range scenarios() {
