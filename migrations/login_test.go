@@ -220,10 +220,14 @@ func TestCertificateLoginWorksFromURLAndEnvironment(t *testing.T) {
 	check(node)
 	check(strings.Replace(node, "@", "@"+postgrestest.BlackHole(t)+",", 1)) // only the second host is up
 
-	prices := openStore(t, node)
-	copyFile(t, client.Cert, postgrestest.NewCertificate(t, "cert_node").Cert)
-	if err := reconnect(t, owner, prices); err != nil {
-		t.Errorf("reconnecting with a new PGSSLCERT and the old key: %v, want nil", err)
+	unusual := client.Cert + "+1"
+	copyFile(t, unusual, client.Cert)
+	for _, c := range []struct{ cert, address string }{{unusual, node + "&sslcert=" + unusual}, {client.Cert, node}} {
+		prices := openStore(t, c.address)
+		copyFile(t, c.cert, postgrestest.NewCertificate(t, "cert_node").Cert)
+		if err := reconnect(t, owner, prices); err != nil {
+			t.Errorf("reconnecting with a new %s and the old key: %v, want nil", c.cert, err)
+		}
 	}
 }
 

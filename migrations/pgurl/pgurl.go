@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -138,6 +139,7 @@ func loadKeyPair(databaseURL string) []tls.Certificate {
 	if err != nil {
 		return nil
 	}
+	u.RawQuery = strings.NewReplacer("+", "%2B", ";", "%3B").Replace(u.RawQuery) // pgx takes these literally
 	query := u.Query()
 	usesService := query.Has("service") || os.Getenv("PGSERVICE") != "" // which overrides the environment
 	path := func(parameter, variable string) string {
