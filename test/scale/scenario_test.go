@@ -193,3 +193,18 @@ func TestEveryMemberBehindNATGetsPricesPromptly(t *testing.T) { //nolint:paralle
 		}
 	}
 }
+
+// The members that start first are in the most meshes. If they crash, their peers keep them there until the
+// connections time out.
+func TestSparseMeshesSurviveCrashOfFirstMembers(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	const members, crashed = 16, 5 // exactly a quorum is left
+	crash := scenario{fault: func(n *simulation.Network, _ *rand.Rand) {
+		n.Links.Cut(func(from, to int) bool { return from < crashed || to < crashed })
+		for _, node := range n.Nodes[:crashed] {
+			node.Stop()
+		}
+	}}
+	if r := crash.simulate(t, members, 1); len(r.Delays) != r.Due {
+		t.Errorf("%d of %d deliveries, want all", len(r.Delays), r.Due)
+	}
+}
