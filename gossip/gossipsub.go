@@ -134,7 +134,7 @@ func meshParams(nodes int) pubsub.GossipSubParams {
 	}
 	if nodes >= largeNetwork {
 		// Flood publishing delivers most messages, so a few copies are enough. Announcements make up for a mesh that
-		// fails; with fewer of them, "bench.sh members" loses prices when links are cut.
+		// fails, so they keep their defaults.
 		params.D, params.Dlo = sparseMesh, sparseMesh
 		params.Dout = 0 // gossipsub requires less than D/2, rounded down
 	}
