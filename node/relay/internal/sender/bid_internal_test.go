@@ -20,6 +20,7 @@ func newMarket(base, suggested, busyTip, lowestTip float64) market {
 	return market{
 		now: time.Unix(0, 0), maxFee: gwei(64),
 		base: gwei(base), suggested: gwei(suggested), busyTip: gwei(busyTip), lowestTip: gwei(lowestTip),
+		medianTip: gwei(lowestTip),
 	}
 }
 
@@ -52,6 +53,11 @@ func TestNextBidChoosesTheTip(t *testing.T) {
 		return &bid{tip: gwei(tip), feeCap: gwei(2 + tip), raises: 3, raisedAt: time.Unix(-secondsAgo, 0)}
 	}
 	busy, idle := newMarket(1, 0.1, 0.4, 0.2), newMarket(1, 0.1, 0, 0)
+	withMedian := func(tip float64) market {
+		m := busy
+		m.medianTip = gwei(tip)
+		return m
+	}
 	for name, test := range map[string]struct {
 		market market
 		last   *bid
@@ -63,6 +69,10 @@ func TestNextBidChoosesTheTip(t *testing.T) {
 		"neighbour on a first bid": {newMarket(1, 0.1, 0, 3), nil, 0.1},
 		"neighbour on a retry":     {newMarket(1, 0.1, 0, 3), last(0.1, 0), 3},
 		"unaffordable neighbour":   {newMarket(1, 0.1, 0, 70), last(0.1, 0), 0.1},
+		"unaffordable busy block":  {newMarket(1, 0.1, 400, 0.1), nil, 0.1},
+		"median on a first bid":    {withMedian(2), nil, 0.5},
+		"median on a retry":        {withMedian(2), last(0.5, 0), 2},
+		"unaffordable median":      {withMedian(70), last(0.5, 0), 0.5},
 		"during the pause":         {busy, last(0.8, 8), 0.8},
 		"after the pause":          {busy, last(0.8, 9), 0.900000001},
 		"overtaken by tips":        {busy, last(0.3, 0), 0.5},
