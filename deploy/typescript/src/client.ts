@@ -24,7 +24,7 @@ export interface FetchOptions extends AgeOptions {
 export interface StreamOptions extends FetchOptions {
   /** Reconnect after this much silence. Nodes send a keepalive every 15 seconds. Default: 30,000. */
   idleTimeoutMs?: number
-  /** The first reconnect delay. It doubles after each failure, up to 30 seconds. Default: 2,000. */
+  /** The first reconnect delay. It doubles until a price arrives, up to 30 seconds. Default: 2,000. */
   retryMs?: number
 }
 
@@ -109,7 +109,8 @@ export class Client {
   /**
    * Yields a pair's latest price and then each new one, in ascending order of round and at most once per round.
    * It reconnects as needed, and can skip rounds. It throws if a row is invalid, or if the last price is older than
-   * `maxAgeMs` and the node has no fresh one. It waits up to `maxAgeMs` for the first price.
+   * `maxAgeMs` and the node has no fresh one. It waits up to `maxAgeMs` for the first price. While it can't
+   * connect, it fetches the latest price after each attempt.
    */
   stream(pair: string, options: StreamOptions): AsyncGenerator<VerifiedPrice, void> {
     // JavaScript may pass a list too. An overload for that would keep wrappers of this method from compiling.

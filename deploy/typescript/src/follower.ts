@@ -27,8 +27,6 @@ const FETCH_MS = 2_000 // short, because the caller may be holding an expired pr
 class Watch {
   /** The round of the last price, or -1. */
   round = -1
-  /** The node may have a price that the stream won't send. */
-  behind = false
   /** Set once the price has expired and the node has failed to replace it. */
   failure: GossipPriceError | undefined
   /** The caller knows that there is no fresh price. */
@@ -70,6 +68,8 @@ export class Follower {
   readonly #watches: Map<string, Watch>
   readonly #subscription: Subscription
   readonly #options: Options
+  /** The pairs that may have a price that the stream won't send, longest waiting first. */
+  readonly #behind = new Set<Watch>()
   #outages = 0 // consecutive turns that ended in a failed request
   #catchUpAt = 0
 
@@ -90,14 +90,8 @@ export class Follower {
       }
       const failures = watches.flatMap(({ failure }) => failure ?? [])
       const worst = failures.find(({ halted }) => !halted) ?? failures[0]
-      const stillAsking = this.#isPolling() && watches.some(({ behind }) => behind)
-      if (worst && failures.length === watches.length && !stillAsking) throw worst
+      if (worst && failures.length === watches.length) throw worst
     }
-  }
-
-  /** Reports whether requests work while the stream doesn't, such as at a proxy's limit on streams. */
-  #isPolling(): boolean {
-    return this.#subscription.problem !== undefined && this.#outages === 0
   }
 
   /** Yields the stream's new prices for one turn. Missed events end it early, unless a pair has failed. */
@@ -106,7 +100,8 @@ export class Follower {
     while (performance.now() < end) {
       const message = await this.#subscription.next(end - performance.now())
       if (message === 'missed') {
-        for (const watch of watches) watch.behind = true
+        for (const watch of watches) this.#behind.add(watch)
+        this.#catchUpAt = 0
         if (watches.some(({ failure }) => failure)) continue
         return
       }
@@ -137,7 +132,7 @@ export class Follower {
   async *#fetchDue(watches: Watch[]): AsyncGenerator<PairUpdate, void> {
     const start = performance.now()
     const expired = watches.filter((watch) => watch.remaining() <= 0).sort((a, b) => a.round - b.round)
-    const behind = start < this.#catchUpAt ? [] : watches.filter((watch) => watch.behind)
+    const behind = start < this.#catchUpAt ? [] : this.#behind
     let yielded = false
     for (const watch of new Set([...expired, ...behind])) {
       if (performance.now() - start > FETCH_MS) break
@@ -156,25 +151,25 @@ export class Follower {
     }
     // If a whole turn found nothing, the remaining requests would only delay the bad news.
     if (!yielded) this.#giveUp(expired)
-    // Without a stream, only a request can show that a stale pair has resumed.
-    if (expired.length > 0 && this.#isPolling()) {
-      for (const watch of watches) watch.behind ||= watch.reported
-    }
   }
 
   async *#fetch(watch: Watch, withinMs: number): AsyncGenerator<PairUpdate, void> {
     const expired = watch.remaining() <= 0
     try {
       const price = await this.#latestWithRetry(watch.pair, withinMs)
-      if (price.roundTime.getTime() > watch.round) yield watch.accept(price)
-      else if (expired) watch.failure = this.#staleError(watch)
+      if (price.roundTime.getTime() > watch.round) {
+        this.#subscription.resetBackoff()
+        yield watch.accept(price)
+      } else if (expired) {
+        watch.failure = this.#staleError(watch)
+      }
     } catch (error) {
       if (!(error instanceof GossipPriceError) || isOutage(error)) throw error
       if (expired) watch.failure = this.#staleError(watch, error)
       else if (error.code !== 'stale' && error.status !== 404) throw error
       else if (watch.round < 0) yield* watch.reportOnce(this.#staleError(watch, error))
     }
-    watch.behind = false
+    this.#behind.delete(watch)
   }
 
   /** Retries once if there is time, so that a single failed request doesn't end a stream. */
@@ -195,7 +190,7 @@ export class Follower {
     for (const watch of watches) {
       if (watch.remaining() > 0) continue
       watch.failure = this.#staleError(watch, cause)
-      watch.behind = true
+      this.#behind.add(watch)
     }
   }
 

@@ -3,6 +3,7 @@ import { type Endpoint, events, get, sleep } from './http.js'
 import { matches } from './parse.js'
 
 const MAX_RETRY_MS = 30_000
+const POLL_MS_PER_PAIR = 200 // half the request rate that the bundled nginx file allows
 const MAX_LIST_LENGTH = 7_500 // nodes and nginx accept 8 KiB
 
 /** An unverified row, or a notice that the node may have prices that the stream won't send. */
@@ -18,7 +19,10 @@ interface Options {
 export const backoff = (firstMs: number, failures: number): number =>
   Math.min(firstMs * 2 ** failures, MAX_RETRY_MS) * (1 - Math.random() / 2)
 
-/** A connection to /v1/stream that reconnects and resumes. It may also deliver rows of other pairs. */
+/**
+ * A connection to /v1/stream that reconnects and resumes. It may also deliver rows of other pairs. It reports 'missed'
+ * after each connection attempt, so a stream that is refused turns into polling.
+ */
 export class Subscription {
   /** The first connection failure since the last event. */
   problem: GossipPriceError | undefined
@@ -30,6 +34,7 @@ export class Subscription {
   readonly #messages = this.#receive()
   #pending: Promise<IteratorResult<Message | undefined, undefined>> | undefined
   #lastID = ''
+  #failures = 0 // connection attempts since the last price
 
   constructor(node: Endpoint, pairs: string[], options: Options) {
     this.#node = node
@@ -50,6 +55,11 @@ export class Subscription {
     return result?.value
   }
 
+  /** Makes the next reconnect delay the shortest one. */
+  resetBackoff(): void {
+    this.#failures = 0
+  }
+
   async close(): Promise<void> {
     this.#options.signal?.removeEventListener('abort', this.#abort)
     this.#abort()
@@ -57,8 +67,9 @@ export class Subscription {
   }
 
   async *#receive(): AsyncGenerator<Message | undefined, undefined> {
-    let started = false
-    for (let failures = 0; ; failures++) {
+    let pollAt = 0
+    for (;;) {
+      let started = this.#lastID !== '' // without an ID, the stream doesn't send the prices from before it began
       const connected = performance.now()
       try {
         for await (const event of events(this.#connect())) {
@@ -67,7 +78,7 @@ export class Subscription {
           if (!started || kind === 'missed') yield 'missed'
           started = true
           if (kind === 'certificate' || kind === 'stored') {
-            failures = 0
+            this.resetBackoff()
             yield { row: event.get('data') ?? '' }
           } else {
             yield undefined // every wait that timed out stays in memory until #pending settles
@@ -79,8 +90,12 @@ export class Subscription {
         if (!(error instanceof GossipPriceError) || !isOutage(error)) throw error
         this.problem ??= error
       }
-      if (performance.now() - connected > MAX_RETRY_MS) failures = 0
-      await sleep(backoff(this.#options.retryMs, failures), this.#closed.signal)
+      if (performance.now() - connected > MAX_RETRY_MS) this.resetBackoff()
+      if (performance.now() >= pollAt) {
+        pollAt = performance.now() + this.#pairs.length * POLL_MS_PER_PAIR
+        yield 'missed'
+      }
+      await sleep(backoff(this.#options.retryMs, this.#failures++), this.#closed.signal)
       yield undefined // reconnect only if someone is still reading
     }
   }

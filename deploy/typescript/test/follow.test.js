@@ -112,15 +112,26 @@ test('a slow consumer gets a fresh price although requests fail and events were 
 
 const thenRefused = () => [(response) => response.end('id: 0\n\n'), json({}, 429)]
 
-test('a halted pair resumes although the stream is refused', limit, async (t) => {
-  const node = await follow(t, PAIRS, {
-    [LIST]: thenRefused(),
-    [ETH]: [json({ halted: true }, 404), ...latest(rounds[4])],
-    [BTC]: [...latest(btcRounds[0]), ...latest(btcRounds[2])],
+for (const [name, handlers] of [
+  ['refused', [json({}, 429)]],
+  ['refused after a disconnect', thenRefused()],
+  ['closed at once', [(response) => response.end('id: 0\n\n')]],
+]) {
+  test(`prices arrive before the last one expires if the stream is ${name}`, limit, async (t) => {
+    const node = await follow(t, 'ETH-USD', { '/v1/stream?pair=ETH-USD': handlers, [ETH]: rounds.flatMap((row) => latest(row)) })
+    assert.equal(await node.next(5), '0.5,1.5,2.5,3.5,4.5')
+    node.now += FIRST_EXPIRES + 4000
+    await assert.rejects(node.next(), { code: 'stale' })
   })
-  assert.equal(await node.next(2), 'ETH-USD halted,0.25')
-  setTimeout(() => (node.now += FIRST_EXPIRES), 1000)
-  assert.equal(await node.next(2), '2.25,4.5')
+}
+
+test('a refused stream neither backs off nor floods the node while it finds new prices', limit, async (t) => {
+  const responses = Array.from({ length: 12 }, (_, i) => json({ proof: sign({ round: 20 - i }) }))
+  const node = await follow(t, 'ETH-USD', { '/v1/stream?pair=ETH-USD': [json({}, 429)], [ETH]: responses })
+  const start = performance.now()
+  await node.next(12)
+  const elapsed = performance.now() - start
+  assert.ok(elapsed > 2000, `12 requests took ${elapsed} ms, want at most 5 per second`)
 })
 
 test('a refused stream survives one market opening as the other closes', limit, async (t) => {
@@ -129,22 +140,13 @@ test('a refused stream survives one market opening as the other closes', limit, 
     [ETH]: [json({ halted: true }, 404), ...latest(rounds[4])],
     [BTC]: latest(btcRounds[0], true),
   })
-  await node.next(2)
-  setTimeout(() => (node.now += FIRST_EXPIRES), 1000)
-  assert.equal(await node.next(2), 'BTC-USD halted,4.5')
+  assert.equal(await node.next(3), 'ETH-USD halted,0.25,4.5')
+  node.now += FIRST_EXPIRES
+  assert.equal(await node.next(), 'BTC-USD halted')
 })
 
-test('a refused stream asks for every pair before it fails', limit, async (t) => {
-  const halted = ['A-USD', 'B-USD', 'C-USD']
-  const pairs = [...halted, 'ETH-USD']
-  const routes = { [`/v1/stream?pairs=${pairs}`]: thenRefused(), [ETH]: [...latest(rounds[0]), ...latest(rounds[4])] }
-  for (const pair of halted) {
-    const [respond] = latest(sign({ pair }), true)
-    routes[LATEST + pair] = [respond, (response) => setTimeout(respond, 700, response)]
-  }
-  const node = await follow(t, pairs, routes)
-  await node.next(4)
-  setTimeout(() => (node.now += FIRST_EXPIRES), 1000)
-  assert.equal(await node.next(5), 'A-USD halted,B-USD halted,C-USD halted,ETH-USD stale,4.5')
-  await assert.rejects(node.next(Infinity), { code: 'stale' })
+test('slow requests for other pairs do not starve the last pair of a refused stream', limit, async (t) => {
+  const slow = (response) => setTimeout(json({ halted: true }, 404), 2100, response)
+  const node = await follow(t, PAIRS, { [LIST]: [json({}, 429)], [ETH]: [slow] })
+  assert.equal(await node.next(2), 'ETH-USD halted,0.25')
 })

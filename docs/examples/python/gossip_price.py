@@ -46,6 +46,7 @@ MAX_BYTES = 64 * 1024  # of a response, event or row; real ones are under 8 KiB
 MAX_SIGNERS = 31
 MAX_PROOF = 20
 MAX_RETRY = 30.0
+POLL_TIME_PER_PAIR = 0.2  # half the request rate that the bundled nginx file allows
 MAX_LIST_BYTES = 7500  # of the pairs in a URL; nodes and nginx accept 8 KiB
 PAGE_ROWS = 100
 MAX_PAGE_BYTES = 1024 * 1024
@@ -277,7 +278,8 @@ class Client:
 
         It reconnects after an error or idle_timeout of silence, with a delay that doubles from retry up to 30 s, and
         can skip rounds. It raises if a row is invalid, or if the last price is older than max_age and the node has
-        no fresh one. It waits up to max_age for the first price.
+        no fresh one. It waits up to max_age for the first price. While it can't connect, it fetches the latest price
+        after each attempt.
 
         A list of pairs shares one connection. A pair without a fresh price then yields one StalePair, and resumes with
         its next price. The stream raises once every pair is stale.
@@ -306,7 +308,6 @@ class _Watch:
     def __init__(self, pair: str, max_age: float) -> None:
         self.pair = pair
         self.round = EPOCH  # of the last price, if there is one
-        self.behind = False  # the node may have a price that the stream won't send
         self.failure: GossipPriceError | None = None  # set once the price has expired and the node has failed to replace it
         self.reported = False  # the caller knows that there is no fresh price
         self._max_age = max_age
@@ -347,7 +348,8 @@ class _Follower:
         self._retry = retry
         self._delays = _backoff(retry)
         self._catch_up_at = time.monotonic()
-        self._requests_work = True
+        # The pairs that may have a price that the stream won't send, longest waiting first.
+        self._behind: dict[_Watch, None] = {}
 
     def updates(self) -> Iterator[VerifiedPrice | StalePair]:
         """Verify each price just before it is yielded, so that it can't expire in between."""
@@ -358,13 +360,8 @@ class _Follower:
                 if watch.failure:
                     yield from watch.report_once(watch.failure)
             failures = [watch.failure for watch in self._watches if watch.failure]
-            still_asking = self._is_polling() and any(watch.behind for watch in self._watches)
-            if len(failures) == len(self._watches) and not still_asking:
+            if len(failures) == len(self._watches):
                 raise next((failure for failure in failures if not failure.halted), failures[0])
-
-    def _is_polling(self) -> bool:
-        """Report whether requests work while the stream doesn't, such as at a proxy's limit on streams."""
-        return self._subscription.problem is not None and self._requests_work
 
     def _listen(self) -> Iterator[VerifiedPrice]:
         """Yield the stream's new prices for one turn. Missed events end it early, unless a pair has failed."""
@@ -372,8 +369,8 @@ class _Follower:
         while (remaining := end - time.monotonic()) > 0:
             event = self._subscription.next(remaining)
             if event.get("event") == "missed":
-                for watch in self._watches:
-                    watch.behind = True
+                self._behind |= dict.fromkeys(self._watches)
+                self._catch_up_at = time.monotonic()
                 if not any(watch.failure for watch in self._watches):
                     return
             if _has_row(event) and (price := self._read(event.get("data", ""))):
@@ -403,7 +400,7 @@ class _Follower:
         """Fetch the pairs that have expired or are behind for one turn, the most urgent first."""
         start = time.monotonic()
         expired = sorted((watch for watch in self._watches if watch.remaining() <= 0), key=lambda watch: watch.round)
-        behind = [] if start < self._catch_up_at else [watch for watch in self._watches if watch.behind]
+        behind = [] if start < self._catch_up_at else list(self._behind)
         yielded = False
         for watch in dict.fromkeys(expired + behind):
             if time.monotonic() - start > DIAGNOSIS_TIMEOUT:
@@ -413,25 +410,21 @@ class _Follower:
                     yielded = True
                     yield update
                 self._delays = _backoff(self._retry)
-                self._requests_work = True
             except GossipPriceError as error:
                 if not _is_outage(error):
                     raise
                 self._catch_up_at = time.monotonic() + next(self._delays)
-                self._requests_work = False
                 self._give_up(self._watches, error)
                 return
         if not yielded:  # if a whole turn found nothing, the remaining requests would only delay the bad news
             self._give_up(expired)
-        if expired and self._is_polling():  # without a stream, only a request can show that a stale pair has resumed
-            for watch in self._watches:
-                watch.behind |= watch.reported
 
     def _fetch(self, watch: _Watch) -> Iterator[VerifiedPrice | StalePair]:
         expired = watch.remaining() <= 0
         try:
             price = self._latest_with_retry(watch.pair)
             if price.round_time > watch.round:
+                self._subscription.reset_backoff()
                 yield watch.accept(price)
             elif expired:
                 watch.failure = self._stale_error(watch)
@@ -444,7 +437,7 @@ class _Follower:
                 raise
             elif watch.round == EPOCH:
                 yield from watch.report_once(self._stale_error(watch, error))
-        watch.behind = False
+        self._behind.pop(watch, None)
 
     def _latest_with_retry(self, pair: str) -> VerifiedPrice:
         """Retry once if there is time, so that a single failed request doesn't end a stream."""
@@ -465,7 +458,7 @@ class _Follower:
         for watch in watches:
             if watch.remaining() <= 0:
                 watch.failure = self._stale_error(watch, cause)
-                watch.behind = True
+                self._behind[watch] = None
 
     def _stale_error(self, watch: _Watch, cause: GossipPriceError | None = None) -> GossipPriceError:
         halted = cause is not None and cause.halted
@@ -477,6 +470,7 @@ class _Follower:
 class _Subscription:
     """A connection to /v1/stream that reconnects and resumes. It may also deliver rows of other pairs.
 
+    It reports "missed" after each connection attempt, so a stream that is refused turns into polling.
     It reads in a thread, because http.client can't continue a response after a timeout.
     """
 
@@ -486,6 +480,7 @@ class _Subscription:
         self._pairs = pairs
         self._idle_timeout = idle_timeout
         self._retry = retry
+        self._delays = _backoff(retry)
         self._resume: dict[str, str] = {}  # the Last-Event-ID header
         self._queue: queue.SimpleQueue[dict[str, str] | Exception] = queue.SimpleQueue()
         self._demand = threading.Semaphore(0)  # the thread reads one event for each release
@@ -507,6 +502,10 @@ class _Subscription:
             raise item
         return item
 
+    def reset_backoff(self) -> None:
+        """Make the next reconnect delay the shortest one."""
+        self._delays = _backoff(self._retry)
+
     def close(self) -> None:
         self._closed.set()
         self._demand.release()
@@ -524,20 +523,20 @@ class _Subscription:
             self._demand.acquire()
 
     def _receive(self) -> None:
-        started = False
-        delays = _backoff(self._retry)
+        poll_at = time.monotonic()
         while not self._closed.is_set():
+            started = bool(self._resume)
             connected = time.monotonic()
             chunks = self._connect()
             try:
                 for event in _events(chunks):
                     self.problem = None
-                    if not started:  # the stream doesn't send the prices from before it began
+                    if not started:  # without an ID, the stream doesn't send the prices from before it began
                         self._put({"event": "missed"})
                         started = True
                     self._put(event)
                     if _has_row(event):
-                        delays = _backoff(self._retry)
+                        self.reset_backoff()
                     if _matches(event.get("id"), r"[!-~]{1,128}"):
                         self._resume["Last-Event-ID"] = event["id"]
             except GossipPriceError as error:
@@ -547,8 +546,11 @@ class _Subscription:
             finally:
                 chunks.close()
             if time.monotonic() - connected > MAX_RETRY:
-                delays = _backoff(self._retry)
-            self._closed.wait(next(delays))
+                self.reset_backoff()
+            if time.monotonic() >= poll_at:
+                poll_at = time.monotonic() + len(self._pairs) * POLL_TIME_PER_PAIR
+                self._put({"event": "missed"})
+            self._closed.wait(next(self._delays))
 
     def _connect(self) -> Generator[bytes, None, None]:
         """Request only the wanted pairs if possible, and otherwise all of them."""

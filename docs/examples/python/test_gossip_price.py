@@ -350,31 +350,39 @@ class FollowTest(MockNodeTest):
         time.time.return_value += FIRST_EXPIRES
         self.assertEqual(self.next(), "4.5")
 
-    def follow_until_refused(self, eth, btc):
-        """Read two updates. The stream is then refused, and a second later the first round expires."""
-        client, _ = self.serve(eth, others={"prices/latest?pair=BTC-USD": btc, LIST: [reply("id: 0\n\n"), reply(status=429)]})
-        self.stream = self.enterContext(closing(client.stream(PAIRS, max_age=60, retry=0.01)))
-        self.next(2)
-        threading.Timer(1, setattr, [time.time, "return_value", time.time() + FIRST_EXPIRES]).start()
+    def test_prices_arrive_before_the_last_one_expires_without_a_stream(self):
+        refused, closed = reply(status=429), reply("id: 0\n\n")
+        for replies in [refused], [closed, refused], [closed]:
+            with self.subTest(replies):
+                client, _ = self.serve(map(latest, ROUNDS), replies)
+                start = time.monotonic()
+                self.assertEqual(take(client, 5, max_age=20), ["0.5", "1.5", "2.5", "3.5", "4.5"])
+                self.assertLess(time.monotonic() - start, 10)
+                self.assertGreater(time.monotonic() - start, 0.6, "want at most 5 requests per second")
 
-    def test_a_halted_pair_resumes_although_the_stream_is_refused(self):
-        self.follow_until_refused([HALTED_WITHOUT_PRICE, latest(ROUNDS[4])], [latest(BTC[0]), latest(BTC[2])])
-        self.assertEqual(self.next(2), "2.25,4.5")
+    def test_a_refused_stream_does_not_back_off_while_it_finds_new_prices(self):
+        client, _ = self.serve(map(latest, ROUNDS), [reply(status=429)])
+        start = time.monotonic()
+        take(client, 5, max_age=20, retry=0.8)
+        self.assertLess(time.monotonic() - start, 6)
 
     def test_a_refused_stream_survives_one_market_opening_as_the_other_closes(self):
-        self.follow_until_refused([HALTED_WITHOUT_PRICE, latest(ROUNDS[4])], [halted(BTC[0])])
-        self.assertEqual(self.next(2), "BTC-USD halted,4.5")
+        self.follow(PAIRS, [HALTED_WITHOUT_PRICE, latest(ROUNDS[4])], [halted(BTC[0])], reply(status=429))
+        self.assertEqual(self.next(3), "ETH-USD halted,0.25,4.5")
+        time.time.return_value += FIRST_EXPIRES
+        self.assertEqual(self.next(), "BTC-USD halted")
 
-    def test_a_refused_stream_asks_for_every_pair_before_it_fails(self):
+    def test_slow_requests_for_other_pairs_do_not_starve_the_last_pair_of_a_refused_stream(self):
         def slow_latest(client, pair, fetch=Client.latest, **options):
             if pair == "ETH-USD":
                 time.sleep(gossip_price.DIAGNOSIS_TIMEOUT)  # like many halted pairs, it uses up a turn
             return fetch(client, pair, **options)
 
-        self.follow_until_refused([halted(ROUNDS[0])], [latest(BTC[0]), latest(BTC[4])])
+        self.follow(PAIRS, [HALTED_WITHOUT_PRICE], listed=reply(status=429))
+        start = time.monotonic()
         with mock.patch.object(Client, "latest", slow_latest):
-            self.assertEqual(self.next(3), "ETH-USD halted,BTC-USD stale,4.25")
-        self.assertFails("stale", self.next, 2)
+            self.assertEqual(self.next(2), "ETH-USD halted,0.25")
+        self.assertLess(time.monotonic() - start, 30)
 
 
 def second(n):
