@@ -53,12 +53,12 @@ func newAnnouncer(self identity, m memory, emit func(Event)) *announcer {
 	return &announcer{identity: self, memory: m, emit: emit}
 }
 
-// announceObserved records the result of a price fetch. It returns the sorted pairs that got neither a price nor a
-// halt.
+// announceObserved records the result of a price fetch. It returns the sorted pairs that got no usable response.
 func (a *announcer) announceObserved(f fetchResult) (missing []price.Pair) {
 	before := len(a.history.Halts())
 	a.history.Fetched(f.attempt, f.responses)
-	result := health.SourceOf(&a.policy, a.now(), f.pairs, f.responses, f.err)
+	result := health.SourceOf(&a.policy, a.now(), without(f.pairs, f.old), f.responses, f.err)
+	result.Old = f.old
 	if result.Err != nil && offline.WouldHelp(&a.cfg, f.responses) && !a.hasHadPrice() {
 		result.Err = offline.Error{Err: result.Err}
 	}

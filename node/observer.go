@@ -27,8 +27,8 @@ type observer struct {
 	syncer        *syncer
 	announcer     *announcer
 
-	// untested lists the pairs for which the sources have returned neither a price nor a halt since the node started.
-	// Readiness depends on them, so they are fetched even if they are signed, until a new round fetches all pairs.
+	// untested lists the pairs for which the sources have given no usable response since the node started.
+	// Readiness depends on them, so they are tested even if they are signed, until a new round fetches all pairs.
 	untested []price.Pair
 	// isTested is set once untested is empty. Other goroutines read it.
 	isTested atomic.Bool
@@ -140,12 +140,7 @@ func (o *observer) observe(
 		o.testSources(ctx, attempt)
 		return nil
 	}
-	if len(o.untested) > 0 {
-		open = slices.Concat(open, o.untested)
-		slices.Sort(open)
-		open = slices.Compact(open)
-	}
-	order := newFetchOrder(attempt, open)
+	order := newFetchOrder(attempt, open, without(o.untested, open))
 	o.gauge.AddSince(began)
 
 	fetch := fetchPrices(ctx, o.source, order, deadline)
@@ -180,7 +175,8 @@ func (o *observer) testSources(ctx context.Context, attempt consensus.Attempt) {
 	if _, end, _ := o.policy.Times(attempt); end.Sub(o.now()) < testPatience {
 		return
 	}
-	fetch := fetchPrices(ctx, o.source, newFetchOrder(attempt, o.untested), o.fetchDeadline(attempt))
+	fetch := fetchPrices(ctx, o.source, newFetchOrder(attempt, nil, o.untested), o.fetchDeadline(attempt))
+	fetch.old = without(fetch.old, o.toObserve(attempt)) // an open pair needs a fresh price
 	if ctx.Err() == nil {
 		o.recordFetch(fetch)
 	}
@@ -189,17 +185,14 @@ func (o *observer) testSources(ctx context.Context, attempt consensus.Attempt) {
 // recordFetch announces a fetch, and crosses off the pairs that it has tested.
 func (o *observer) recordFetch(fetch fetchResult) {
 	missing := o.announcer.announceObserved(fetch)
-	o.untested = slices.DeleteFunc(slices.Clone(o.untested), func(pair price.Pair) bool {
-		_, isMissing := slices.BinarySearch(missing, pair)
-		return !isMissing
-	})
+	o.untested = slices.DeleteFunc(slices.Clone(o.untested), func(pair price.Pair) bool { return !hasPair(missing, pair) })
 	o.isTested.Store(len(o.untested) == 0)
 }
 
 // publish signs the fetched prices and gossips the observation.
 func (o *observer) publish(ctx context.Context, fetch fetchResult) error {
 	defer o.beginWork(o.gauge)()
-	quotes := fetch.quotes
+	quotes := fetch.toPublish()
 	log := o.log.With("round_time", roundTime(fetch.attempt.Round))
 	signed, err := o.engine.Observe(o.now(), firstArrival(quotes), fetch.attempt, quotes)
 	if signed == nil { // also without prices, after the attempt, or if this node isn't a member yet
@@ -210,7 +203,7 @@ func (o *observer) publish(ctx context.Context, fetch fetchResult) error {
 	if len(quotes) == 1 {
 		log.Info("price observed", "pair", quotes[0].Pair, "price", quotes[0].Price)
 	} else {
-		log.Info("prices observed", "prices", len(quotes), "missing", len(fetch.pairs)-len(quotes))
+		log.Info("prices observed", "prices", len(quotes), "missing", len(fetch.pairs)-len(fetch.tested)-len(quotes))
 	}
 	return nil
 }
@@ -245,87 +238,5 @@ func (o *observer) waitForEnd(ctx context.Context, attempt consensus.Attempt) {
 			return
 		}
 		o.gauge.AddSince(due) // count scheduling delay as load
-	}
-}
-
-// fetchResult is the result of one call to Source.Fetch.
-type fetchResult struct {
-	attempt   consensus.Attempt
-	pairs     []price.Pair  // the requested pairs, ascending
-	responses []price.Quote // with or without a price; usually ascending
-	quotes    []price.Quote // the responses that have a price
-	took      time.Duration
-	err       error
-}
-
-// requested reports whether the fetch included a pair.
-func (f fetchResult) requested(pair price.Pair) bool {
-	_, found := slices.BinarySearch(f.pairs, pair)
-	return found
-}
-
-// fetchPrices collects the source's responses until the deadline.
-func fetchPrices(ctx context.Context, source Source, order fetchOrder, deadline time.Time) fetchResult {
-	fetching, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	requested := order.requested()
-	responses := make([]price.Quote, 0, len(requested))
-	began := time.Now()
-	err := source.Fetch(fetching, requested, func(q price.Quote) { responses = append(responses, q) })
-	took := time.Since(began)
-	order.restoreAscending(responses)
-	return fetchResult{
-		attempt:   order.attempt,
-		pairs:     order.pairs,
-		responses: responses,
-		quotes:    withPrices(responses),
-		took:      took,
-		err:       err,
-	}
-}
-
-// withPrices returns the responses that have a price.
-func withPrices(responses []price.Quote) []price.Quote {
-	noPrice := func(q price.Quote) bool { return q.Price.IsZero() }
-	if !slices.ContainsFunc(responses, noPrice) {
-		return responses
-	}
-	return slices.DeleteFunc(slices.Clone(responses), noPrice)
-}
-
-// fetchOrder is the order in which an attempt requests its pairs. It varies, so that no pair is always last
-// (rule 4.1).
-type fetchOrder struct {
-	attempt consensus.Attempt
-	pairs   []price.Pair // ascending
-	indexes []int        // indexes into pairs, in request order
-}
-
-func newFetchOrder(attempt consensus.Attempt, pairs []price.Pair) fetchOrder {
-	return fetchOrder{attempt: attempt, pairs: pairs, indexes: attempt.FetchOrder(pairs)}
-}
-
-func (o fetchOrder) requested() []price.Pair {
-	requested := make([]price.Pair, len(o.pairs))
-	for place, i := range o.indexes {
-		requested[place] = o.pairs[i]
-	}
-	return requested
-}
-
-// restoreAscending undoes the request order, if every pair has a response. Responses that arrived out of
-// request order stay unsorted. That is harmless, because later steps accept any order: sorted input only
-// saves 5% of a round's CPU time with 1,000 pairs.
-func (o fetchOrder) restoreAscending(responses []price.Quote) {
-	if len(responses) != len(o.indexes) {
-		return
-	}
-	goal := slices.Clone(o.indexes)
-	for i := range responses {
-		for goal[i] != i { // each swap moves one response to its final position
-			k := goal[i]
-			responses[i], responses[k] = responses[k], responses[i]
-			goal[i], goal[k] = goal[k], goal[i]
-		}
 	}
 }

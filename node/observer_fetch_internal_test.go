@@ -42,7 +42,7 @@ func TestFetchUsesAttemptOrderAndKeepsEveryQuote(t *testing.T) {
 			return returned
 		})
 		var got []price.Pair
-		fetch := fetchPrices(t.Context(), source, newFetchOrder(attempt, pairs), time.Now().Add(time.Hour))
+		fetch := fetchPrices(t.Context(), source, newFetchOrder(attempt, pairs, nil), time.Now().Add(time.Hour))
 		for _, response := range fetch.responses {
 			got = append(got, response.Pair)
 		}

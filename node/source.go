@@ -139,6 +139,7 @@ func (s *fetchStatus) recordFetch(f fetchResult, result health.Source) {
 	if f.attempt.Number > 0 || len(f.responses) == 0 { // assume that demo mode hasn't changed
 		result.Recorded = result.Recorded || before.Recorded
 	}
+	result.Old = slices.Concat(without(before.Old, f.pairs), result.Old)
 	s.last = keepMissing(result, before, f)
 	s.mu.Unlock()
 

@@ -31,6 +31,11 @@ const checkDefinition = "Compare the source's response with its definition in GP
 func (f *fetch) queryAPI(ctx context.Context, s *source, r request) ([]sourceResult, *requestError) {
 	root, response, failure := f.requestJSON(ctx, s, r.path, r.body)
 	if failure != nil {
+		if errors.Is(failure, errStaleCopy) {
+			for _, l := range r.listings {
+				l.readAtAnyAge(s.custom, root, f.Now())
+			}
+		}
 		return nil, failure
 	}
 	results := f.readPrices(s.custom, r, root, dateOf(response.header, f.Now()))
@@ -60,7 +65,10 @@ func (f *fetch) readPrices(s *feeds.Source, r request, root any, date time.Time)
 	results := make([]sourceResult, len(r.listings))
 	for i, l := range r.listings {
 		result, at := readPrice(s, document{root, &l.ticker}, date, f.Now())
-		results[i] = result
+		results[i], l.atAnyAge = result, result
+		if isOld(result) {
+			l.readAtAnyAge(s, root, f.Now())
+		}
 		switch {
 		case hasBook(results[i]):
 			l.pricedAt, l.priceTime = f.Now(), at

@@ -145,11 +145,11 @@ func statusError(status int) *requestError {
 // checkCacheAge rejects an old response. A cache may keep serving its last copy while the source is down.
 func checkCacheAge(header http.Header, now time.Time, limit time.Duration) *requestError {
 	if age := parseSeconds(header.Get("Age")); age > limit {
-		return newRequestError(CauseMalformed, "stale response: it has been cached for %s (limit %s)", age, limit)
+		return newRequestError(CauseMalformed, "%w: it has been cached for %s (limit %s)", errStaleCopy, age, limit)
 	}
 	if date, err := http.ParseTime(header.Get("Date")); err == nil && now.Sub(date) > limit {
-		return newRequestError(CauseMalformed, "stale response: its Date is %s behind this machine's clock (limit %s)",
-			now.Sub(date).Round(time.Second), limit)
+		return newRequestError(CauseMalformed, "%w: its Date is %s behind this machine's clock (limit %s)",
+			errStaleCopy, now.Sub(date).Round(time.Second), limit)
 	}
 	return nil
 }
@@ -234,6 +234,7 @@ var (
 
 	errTimeout      = errors.New("timed out")
 	errStale        = errors.New("stale")
+	errStaleCopy    = errors.New("stale response") // by its HTTP headers, so it doesn't suggest a closed market
 	errInvalidProxy = errors.New("not a valid URL")
 )
 

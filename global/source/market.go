@@ -140,6 +140,11 @@ func (m *Market) Close() {
 // Fetch returns nil if every pair has a price. Otherwise the error wraps ErrSource and explains the first
 // missing price.
 func (m *Market) Fetch(ctx context.Context, pairs []price.Pair, found func(price.Quote)) error {
+	wanted := m.feedsOf(pairs)
+	return m.fetchFeeds(ctx, wanted, wanted).report(found)
+}
+
+func (m *Market) feedsOf(pairs []price.Pair) []*feed {
 	if m.defaults.Rule != string(m.Rule) || m.defaults.Minimum != m.Minimum { // changed since New
 		m.defaults.Rule, m.defaults.Minimum = string(m.Rule), m.Minimum
 		clear(m.feeds)
@@ -149,12 +154,23 @@ func (m *Market) Fetch(ctx context.Context, pairs []price.Pair, found func(price
 	for i, pair := range pairs {
 		wanted[i] = m.feed(pair)
 	}
+	return wanted
+}
+
+// fetchFeeds fetches the wanted feeds. Those that a round doesn't need are only tested (startup.go).
+func (m *Market) fetchFeeds(ctx context.Context, wanted, needed []*feed) *fetch {
+	endTest(needed)
 	f := m.collect(ctx, wanted)
-	for _, fd := range withLegs(wanted) {
+	for _, fd := range withLegs(needed) {
 		fd.objectors = objectorsAfter(f.quote(fd), fd.objectors, m.MaxDeviation)
 	}
+	return f
+}
+
+// report passes each quote to found, and explains the first missing price.
+func (f *fetch) report(found func(price.Quote)) error {
 	var missing []error
-	for _, fd := range wanted {
+	for _, fd := range f.wanted {
 		q := f.quote(fd)
 		found(q.Quote)
 		if q.Price.IsZero() {

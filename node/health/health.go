@@ -121,7 +121,8 @@ func (s *Snapshot) haltedPairs() (halted, overruled []price.Pair) {
 type Source struct {
 	Fetched time.Time    // when the fetch finished; zero before the first one
 	Prices  int          // number of pairs with a price
-	Missing []price.Pair // pairs without a price, except for halted ones
+	Missing []price.Pair // pairs without a price, except for halted and old ones
+	Old     []price.Pair // signed pairs whose response at startup was well-formed, but older than max_age
 	// Err explains why the first missing pair has no price. It is nil if the source doesn't list the pair.
 	// Until the first fetch finishes, it is the latest request error.
 	Err      error

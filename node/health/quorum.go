@@ -275,6 +275,11 @@ func checkPrice(s *Snapshot) result {
 	case len(source.Missing) == 0 && len(overruled) > 0:
 		return warning("no price for %s: this node's sources report a halt, but other members still price it",
 			Named(overruled, ", ")).withRemedy("If that persists, compare halt_if in GP_FEEDS with the source's response.")
+	case len(source.Missing) == 0 && len(source.Old) > 0:
+		return warning("the price of %s is older than max_age, but this round is already signed", Named(source.Old, ", ")).
+			withAdvice("This node will miss the next round, unless its source publishes a new price.",
+				"This is expected after a restart if the source publishes once per round. "+
+					"Otherwise check the source's time and max_age in GP_FEEDS before you restart another node.")
 	case len(source.Missing) == 0 && len(halted) > 0:
 		return ok("%s fetched; halted: %s", global.Plural(fetched, "price"), Named(halted, ", "))
 	case len(source.Missing) == 0:

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,8 +22,12 @@ import (
 	"github.com/gossip-price/gossip-price/test/skip"
 )
 
-// markets is an API that tells each node whether a market is open, closed or down. The default is open.
-type markets struct{ states sync.Map }
+// markets is an API that tells each node whether a market is open, closed or down, or gives it an old price. The
+// default is open.
+type markets struct {
+	states   sync.Map
+	requests atomic.Int64
+}
 
 func (m *markets) set(base, state string, nodes ...int) {
 	for _, node := range nodes {
@@ -37,9 +42,14 @@ func (m *markets) setAll(n *simulation.Network, state string) {
 }
 
 func (m *markets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if state, _ := m.states.LoadOrStore(r.URL.Path, "open"); state == "down" {
+	m.requests.Add(1)
+	switch state, _ := m.states.LoadOrStore(r.URL.Path, "open"); state {
+	case "down":
 		w.WriteHeader(http.StatusNotFound)
-	} else {
+	case "old":
+		w.Header().Set("Last-Modified", "Fri, 31 Dec 1999 00:00:00 GMT")
+		fmt.Fprint(w, `{"price": 7, "market": "open"}`)
+	default:
 		fmt.Fprintf(w, `{"price": 7, "market": %q}`, state)
 	}
 }

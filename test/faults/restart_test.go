@@ -133,3 +133,33 @@ func TestCatchUpBeginsPromptlyAfterRestart(t *testing.T) { //nolint:paralleltest
 		})
 	}
 }
+
+func TestOldResponsePassesOnlyInSignedRound(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
+	runWithMarkets(t, func(n *simulation.Network, api *markets) {
+		member := n.Nodes[3]
+		api.setAll(n, "old")
+		member.Stop()
+		before := api.requests.Load()
+		member.Start()
+		simulation.Pass(3 * time.Minute)
+		wantCheck(n, member, "price", health.Warning, "ACME-USD", "ETH-USD", "max_age")
+		wantMargin(n, 1)
+		if got := api.requests.Load() - before; got != 2 {
+			t.Errorf("got %d requests, want one for each of the 2 pairs", got)
+		}
+
+		n.NextRound()
+		simulation.Pass(time.Minute)
+		wantCheck(n, member, "price", health.Failing, "stale")
+		member.Stop()
+		member.Start()
+		if becomesReady(member, time.Minute) {
+			t.Error("the node is ready in an unsigned round, want it unready")
+		}
+
+		api.setAll(n, "open")
+		simulation.Pass(time.Minute)
+		wantCheck(n, member, "price", health.OK, "2 prices")
+	}, useDefaultRounds)
+}
