@@ -151,9 +151,10 @@ check_typescript() {
   [ "$(wc -l <latest.mts)" -le 5 ] || die "the guide's first example is longer than five lines"
   cp latest.mts stream.mts
   local_block docs/guides/clients.md 'for await (const { roundTime' >>stream.mts
-  head -n 3 latest.mts | tee list.mts >history.mts
+  head -n 3 latest.mts | tee list.mts settle.mts >history.mts
   local_block docs/guides/clients.md 'for await (const update' >>list.mts
   local_block docs/guides/clients.md 'const time' >>history.mts
+  local_block docs/guides/clients.md 'const tradeTime' >>settle.mts
   head -n 1 latest.mts >switch.mts
   local_block docs/guides/clients.md 'import { Client, GossipPriceError' |
     sed "s|https://alpha.example|$TEST_RELEASE_URL|; s|https://beta.example|$TEST_URL|; s|60_000|8_000|" >>switch.mts
@@ -168,6 +169,7 @@ check_typescript() {
   await_line '^BTC-USD [0-9.]+$'
   stop "$example"
   expect 'Z [0-9.]+$' "$(node history.mjs)"
+  timeout 120 node settle.mjs | cut -d ' ' -f 2- | "$TEST_BINARY" verify --signers "$TEST_ROSTER" --network devnet
   expect '^malformed - id does not match' "$(node verify.mjs)"
 }
 

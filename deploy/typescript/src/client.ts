@@ -1,6 +1,7 @@
+import { Lookup, type PriceAt } from './at.js'
 import { GossipPriceError, HALTED, fail } from './errors.js'
 import { Follower, type PairUpdate } from './follower.js'
-import { priceAt, pricesBetween } from './history.js'
+import { pricesBetween } from './history.js'
 import { type Endpoint, getJSON } from './http.js'
 import { type Report, buildReports, fetchTogether } from './report.js'
 import { Subscription } from './subscription.js'
@@ -66,19 +67,23 @@ export class Client {
 
   /**
    * Fetches the last price whose round started at or before `time`. Its age counts up to `time`. A node can withhold
-   * a round, so `maxAgeMs` limits which earlier prices it can return instead.
+   * a round, so `maxAgeMs` limits which earlier prices it can return instead. At the start of a round, it waits
+   * about 3 seconds at most for the new price. Check `final` before you settle on the result.
    */
-  async at(pair: string, time: Date, options: FetchOptions): Promise<VerifiedPrice> {
+  async at(pair: string, time: Date, options: FetchOptions): Promise<PriceAt> {
     checkPair(pair)
     checkMaxAge(options)
     const at = parseDate('time', time)
     if (at > Date.now() + this.#checker.clockSkewMs) fail('usage', `time ${time.toISOString()} is in the future: pass a past time`)
-    const price = await priceAt(this.#node, this.#checker, pair, at, options.signal)
+    const price = await new Lookup(this.#node, this.#checker, pair, at, options.signal).price()
     checkAge(price, options.maxAgeMs, at)
     return price
   }
 
-  /** Yields a pair's stored prices, newest first, and fetches pages as needed. It can't detect a withheld round. */
+  /**
+   * Yields a pair's pending and stored prices, newest first, and fetches pages as needed. It throws if the node doesn't
+   * know the pair. It can't detect a withheld round.
+   */
   async *range(pair: string, options: RangeOptions): AsyncGenerator<VerifiedPrice, void> {
     checkPair(pair)
     const [from, to] = [parseDate('from', options?.from), parseDate('to', options?.to)]

@@ -1,10 +1,10 @@
-import { fail, malformed } from './errors.js'
+import { GossipPriceError, fail, malformed } from './errors.js'
 import { type Endpoint, getJSON, sleep } from './http.js'
-import { matches } from './parse.js'
+import { isObject, matches } from './parse.js'
 import type { RowChecker, VerifiedPrice } from './verifier.js'
 
 const PAGE_ROWS = 100
-const MAX_PAGE_LENGTH = 1024 * 1024
+export const MAX_PAGE_LENGTH = 1024 * 1024
 const MAX_BUSY_MS = 50
 const MAX_EMPTY_PAGES = 100 // consecutive ones; otherwise a faulty node could page forever
 
@@ -16,16 +16,61 @@ function wrongRound({ roundTime }: VerifiedPrice, problem: string): never {
   fail('mismatch', `the node returned round ${roundTime.toISOString()}, which is ${problem}: try another node`)
 }
 
-export async function priceAt(
-  node: Endpoint, checker: RowChecker, pair: string, time: number, signal?: AbortSignal,
-): Promise<VerifiedPrice> {
-  const { proof } = await getJSON(node, `v1/prices/latest?pair=${pair}&at=${formatTime(time, Math.floor)}`, signal)
-  const { price } = checker.check(proof, pair, Infinity)
+export const pathAt = (pair: string, time: number): string => `v1/prices/latest?pair=${pair}&at=${formatTime(time, Math.floor)}`
+
+/** Verifies the row that a node returned for a time. */
+export function checkAt(checker: RowChecker, row: unknown, pair: string, time: number): VerifiedPrice {
+  const { price } = checker.check(row, pair, Infinity)
   if (price.roundTime.getTime() > time) wrongRound(price, 'after the requested time')
   return price
 }
 
+/** Yields the pending prices and then the stored ones. In that order, a price that gets stored meanwhile isn't lost. */
 export async function* pricesBetween(
+  node: Endpoint, checker: RowChecker, pair: string, [from, to]: [number, number], signal?: AbortSignal,
+): AsyncGenerator<VerifiedPrice, void> {
+  let until = to
+  let found = false
+  const hasRoundsLeft = (): boolean => Math.ceil(from / 1000) < Math.ceil(until / 1000)
+  while (hasRoundsLeft()) {
+    const price = await pendingAt(node, checker, pair, until - 1, signal)
+    if (!price || price.roundTime.getTime() < from) break
+    until = price.roundTime.getTime()
+    found = true
+    yield price
+  }
+  if (hasRoundsLeft()) {
+    for await (const price of storedBetween(node, checker, pair, [from, until], signal)) {
+      found = true
+      yield price
+    }
+  }
+  if (!found) await checkKnown(node, pair, signal)
+}
+
+/** Returns the price at a time, unless there is none or it is stored. */
+async function pendingAt(
+  node: Endpoint, checker: RowChecker, pair: string, time: number, signal?: AbortSignal,
+): Promise<VerifiedPrice | undefined> {
+  try {
+    const { proof, stored } = await getJSON(node, pathAt(pair, time), signal)
+    return stored === false ? checkAt(checker, proof, pair, time) : undefined
+  } catch (error) {
+    if (error instanceof GossipPriceError && error.status === 404) return undefined
+    throw error
+  }
+}
+
+/** Throws unless the node has a price for the pair, which may be retired, or lists it. */
+async function checkKnown(node: Endpoint, pair: string, signal?: AbortSignal): Promise<void> {
+  const { prices } = await getJSON(node, `v1/prices?pair=${pair}&limit=1`, signal)
+  if (Array.isArray(prices) && prices.length > 0) return
+  const { pairs } = await getJSON(node, 'v1/pairs', signal, MAX_PAGE_LENGTH)
+  if (Array.isArray(pairs) && pairs.some((entry) => isObject(entry) && entry.pair === pair)) return
+  throw new GossipPriceError('http', `${node.url.href} has no pair ${pair}: choose one that /v1/pairs lists`, 404)
+}
+
+async function* storedBetween(
   node: Endpoint, checker: RowChecker, pair: string, [from, to]: [number, number], signal?: AbortSignal,
 ): AsyncGenerator<VerifiedPrice, void> {
   const path = `v1/prices?pair=${pair}&since=${formatTime(from, Math.ceil)}&until=${formatTime(to, Math.ceil)}&limit=${PAGE_ROWS}`
@@ -38,7 +83,8 @@ export async function* pricesBetween(
     let busySince = performance.now()
     for (const row of prices) {
       // A page can take seconds to verify. Let the event loop run, or fetch may reuse a connection that has closed.
-      if (performance.now() - busySince > MAX_BUSY_MS) {
+      // Browsers don't have that problem, and delay a hidden tab's timers by up to a minute.
+      if (performance.now() - busySince > MAX_BUSY_MS && !globalThis.document?.hidden) {
         await sleep(0)
         busySince = performance.now()
       }

@@ -1,3 +1,4 @@
+export type { PriceAt } from './at.js'
 export { Client, type ClientOptions, type FetchOptions, type RangeOptions, type StreamOptions } from './client.js'
 export { type ErrorCode, GossipPriceError } from './errors.js'
 export type { PairUpdate, StalePair } from './follower.js'

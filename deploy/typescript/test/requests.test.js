@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { inspect } from 'node:util'
-import { Client } from '../dist/index.js'
+import { Client, Verifier } from '../dist/index.js'
 import { btcRounds, network, now, roster, rounds, sign, vectors } from './cases.js'
+import { atCases, rangeCases } from './history-cases.js'
 import { LATEST, collect, json, limit, mockNode, options } from './mock.js'
 
 const ETH = `${LATEST}ETH-USD`
@@ -19,6 +20,26 @@ test('at checks the round and its age against the requested time', limit, async 
   for (const code of ['mismatch', 'stale', 'malformed']) await assert.rejects(at(), { code })
 })
 
+const handlersOf = (routes) => Object.fromEntries(Object.entries(routes).map(([path, responses]) =>
+  [`/v1/${path}`, responses.map((response) => (typeof response === 'number' ? json({}, response) : json(response)))]))
+
+for (const { name, routes, now, price, final } of atCases) {
+  test(`at returns the row and its finality: ${name}`, limit, async (t) => {
+    const node = await mockNode(t, handlersOf(routes))
+    node.now = second(now).getTime()
+    const result = await node.client.at('ETH-USD', second(3), options)
+    assert.deepEqual([result.price, result.final], [price, final])
+    assert.deepEqual(new Verifier({ network, roster }).verify(result.row, 'ETH-USD', options), result)
+  })
+}
+
+for (const { name, routes, want } of rangeCases) {
+  test(`range is complete or fails: ${name}`, limit, async (t) => {
+    const { client } = await mockNode(t, handlersOf(routes))
+    assert.equal(await range(client).then((prices) => prices.map(({ price }) => price).join(), ({ code }) => code), want)
+  })
+}
+
 test('range follows the cursor through large and empty pages', limit, async (t) => {
   const { client } = await mockNode(t, {
     [RANGE]: [json({ prices: Array(100).fill(rounds[3]), next: 'a&b' })],
@@ -28,16 +49,20 @@ test('range follows the cursor through large and empty pages', limit, async (t) 
   assert.deepEqual((await range(client)).map(({ price }) => price), ['3.5', '2.5', '1.5'])
 })
 
-test('range lets the event loop run during a slow page', limit, async (t) => {
-  const { client } = await mockNode(t, { [RANGE]: [json({ prices: [rounds[3], rounds[2]], next: null })] })
-  const prices = client.range('ETH-USD', { from: second(1), to: second(4) })
-  await prices.next()
-  const timer = t.mock.fn()
-  setTimeout(timer)
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100) // blocks for 100 ms
-  await prices.next()
-  assert.equal(timer.mock.callCount(), 1)
-})
+for (const [name, hidden] of [['lets the event loop run', false], ['waits for no timer in a hidden tab', true]]) {
+  test(`during a slow page, range ${name}`, limit, async (t) => {
+    if (hidden) globalThis.document = { hidden }
+    t.after(() => delete globalThis.document)
+    const { client } = await mockNode(t, { [RANGE]: [json({ prices: [rounds[3], rounds[2]], next: null })] })
+    const prices = client.range('ETH-USD', { from: second(1), to: second(4) })
+    await prices.next()
+    const timer = t.mock.fn()
+    setTimeout(timer)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100) // blocks for 100 ms
+    await prices.next()
+    assert.equal(timer.mock.callCount(), hidden ? 0 : 1)
+  })
+}
 
 for (const [name, page, code] of [
   ['a modified row', { prices: [{ ...rounds[2], price: '9' }] }, 'malformed'],

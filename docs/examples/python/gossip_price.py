@@ -51,6 +51,8 @@ MAX_LIST_BYTES = 7500  # of the pairs in a URL; nodes and nginx accept 8 KiB
 PAGE_ROWS = 100
 MAX_PAGE_BYTES = 1024 * 1024
 MAX_EMPTY_PAGES = 100  # consecutive ones; otherwise a faulty node could page forever
+SIGNING_TIME = 3.0  # how long a healthy network may take to sign a round
+SIGNING_RETRY = 0.5
 POLL_INTERVAL = 0.25  # how often a stream checks whether a price has expired, or it was closed
 DIAGNOSIS_TIMEOUT = 2.0  # short, because the caller may be holding an expired price
 RESERVED_HEADER = r"(?i)accept-encoding|connection|content-length|expect|host|keep-alive|last-event-id|transfer-encoding|upgrade"
@@ -78,8 +80,27 @@ class GossipPriceError(Exception):
         return type(self), (self.code, str(self)), self.__dict__
 
 
+class _Evidence:
+    """What Client.at adds to a price. Slots keep it out of comparisons, asdict, vars and copies."""
+
+    __slots__ = ("_row", "_final")
+
+    @property
+    def row(self) -> str | None:
+        """The signed row as JSON text, for Verifier or gossip-price verify. None unless Client.at returned this price."""
+        return getattr(self, "_row", None)
+
+    @property
+    def final(self) -> bool:
+        """True if the node's price for the time passed to Client.at can no longer change. False if that is unknown."""
+        return getattr(self, "_final", False)
+
+    def __getstate__(self) -> dict[str, Any]:  # a frozen dataclass can't restore slots
+        return vars(self)
+
+
 @dataclass(frozen=True)
-class VerifiedPrice:
+class VerifiedPrice(_Evidence):
     """A price that a quorum of the roster signed. It contains only signed fields."""
 
     id: str
@@ -206,28 +227,49 @@ class Client:
     def at(self, pair: str, when: datetime, *, max_age: float) -> VerifiedPrice:
         """Fetch the last price whose round started at or before when. Its age counts up to that time.
 
-        A node can withhold a round, so max_age limits which earlier prices it can return instead.
+        A node can withhold a round, so max_age limits which earlier prices it can return instead. At the start of a round,
+        it waits about 3 s at most for the new price. Check the result's final before you settle on it, and keep its row.
         """
         _check_request(pair, max_age)
         when = _to_utc("time", when)
         _require(when.timestamp() <= time.time() + self._verifier._clock_skew, f"time {when} is in the future: pass a past time")
-        body = self._node.get_json(f"/v1/prices/latest?pair={pair}&at={_format_time(when)}")
-        price = self._verifier.verify(body.get("proof"), pair, max_age=math.inf)
-        if price.round_time > when:
-            raise _wrong_round(price, "after the requested time")
+        price = _Lookup(self._node, self._verifier, pair, when).price()
         _check_age(price, max_age, when.timestamp())
         return price
 
     def range(self, pair: str, start: datetime, end: datetime) -> Generator[VerifiedPrice, None, None]:
-        """Yield a pair's stored prices from start (inclusive) to end (exclusive), newest first.
+        """Yield a pair's pending and stored prices from start (inclusive) to end (exclusive), newest first.
 
-        It fetches pages as needed. It can't detect a withheld round.
+        It fetches pages as needed, and raises if the node doesn't know the pair. It can't detect a withheld round.
         """
         _check_request(pair, math.inf)
         start, end = _to_utc("start", start), _to_utc("end", end)
         _require(start <= end, f"the range from {start} to {end} is reversed: swap them")
-        since, until = _format_time(_round_up(start)), _format_time(_round_up(end))
-        path = f"/v1/prices?pair={pair}&since={since}&until={until}&limit={PAGE_ROWS}"
+        start, end, found = _round_up(start), _round_up(end), False
+        # The pending prices come first, so that one that gets stored meanwhile isn't lost.
+        while start < end:
+            price = _Lookup(self._node, self._verifier, pair, end - timedelta(seconds=1)).pending()
+            if price is None or price.round_time < start:
+                break
+            end, found = price.round_time, True
+            yield price
+        if start < end:
+            for price in self._stored(pair, start, end):
+                found = True
+                yield price
+        if not found:
+            self._check_known(pair)
+
+    def _check_known(self, pair: str) -> None:
+        """Raise unless the node has a price for the pair, which may be retired, or lists it."""
+        if self._node.get_json(f"/v1/prices?pair={pair}&limit=1").get("prices"):
+            return
+        pairs = self._node.get_json("/v1/pairs", MAX_PAGE_BYTES).get("pairs")
+        if not isinstance(pairs, list) or not any(isinstance(entry, dict) and entry.get("pair") == pair for entry in pairs):
+            raise GossipPriceError("http", f"{self._node.url} has no pair {pair}: choose one that /v1/pairs lists", 404)
+
+    def _stored(self, pair: str, start: datetime, end: datetime) -> Iterator[VerifiedPrice]:
+        path = f"/v1/prices?pair={pair}&since={_format_time(start)}&until={_format_time(end)}&limit={PAGE_ROWS}"
         previous, empty_pages = FOREVER, 0
         for rows in self._pages(path):
             empty_pages += 1
@@ -300,6 +342,80 @@ class Client:
         client = copy.copy(self)
         client._node = replace(self._node, timeout=min(self._node.timeout, seconds))
         return client
+
+
+@dataclass(frozen=True)
+class _Lookup:
+    """Looks up a pair's price at a time, and applies "When an answer is final" in docs/guides/prices.md."""
+
+    node: "_Endpoint"
+    verifier: Verifier
+    pair: str
+    when: datetime
+
+    def price(self) -> VerifiedPrice:
+        """Return the price with its row and finality."""
+        for retries in range(round(SIGNING_TIME / SIGNING_RETRY), -1, -1):
+            body = self.node.get_json(self._path(self.when))
+            price = self._verify(body)
+            # "next" is the end of the round that contains the requested second, which may not be the price's own round.
+            own_end = end = _parse_time(body.get("next")) or EPOCH
+            if self.when - price.round_time >= timedelta(seconds=1):
+                own_end = self._time_at(price.round_time, "next")
+            is_being_replaced = own_end <= self.when and time.time() < own_end.timestamp() + SIGNING_TIME
+            if not is_being_replaced or retries == 0:
+                break
+            time.sleep(SIGNING_RETRY)
+        final = body.get("stored") is True and (self.when < own_end or self._ended_without_price(price.round_time, end))
+        object.__setattr__(price, "_row", json.dumps(body["proof"], separators=(",", ":")))
+        object.__setattr__(price, "_final", final)
+        return price
+
+    def pending(self) -> VerifiedPrice | None:
+        """Return the price, unless there is none or it is stored."""
+        try:
+            body = self.node.get_json(self._path(self.when))
+        except GossipPriceError as error:
+            if error.status == 404:
+                return None
+            raise
+        return self._verify(body) if body.get("stored") is False else None
+
+    def _path(self, when: datetime) -> str:
+        return f"/v1/prices/latest?pair={self.pair}&at={_format_time(when)}"
+
+    def _verify(self, body: dict[str, object]) -> VerifiedPrice:
+        price = self.verifier.verify(body.get("proof"), self.pair, max_age=math.inf)
+        if price.round_time > self.when:
+            raise _wrong_round(price, "after the requested time")
+        return price
+
+    def _ended_without_price(self, start: datetime, end: datetime) -> bool:
+        """Report whether the rounds after start and before end are known to have no price."""
+        if end == EPOCH or time.time() <= end.timestamp() + self.verifier._clock_skew:
+            return False
+        if not self._claims(f"/v1/rounds?pair={self.pair}&limit=1").get("rounds"):
+            return False  # a mirror, which may still be copying them
+
+        latest = self._claims(f"/v1/prices/latest?pair={self.pair}")
+        newest = _parse_time(latest.get("round_time")) or EPOCH
+        if newest == start:
+            is_current = latest.get("stale") is False or latest.get("halted") is True
+            return is_current and (_parse_time(latest.get("next")) or EPOCH) > end
+        # An older node looks up only stored prices, so a later one must be visible too.
+        has_later = newest > self.when and self._time_at(newest, "round_time") > self.when
+        return has_later and self._time_at(self.when, "round_time") == start
+
+    def _time_at(self, when: datetime, name: str) -> datetime:
+        """Return a field of the response for a time, or EPOCH if it is unknown."""
+        return _parse_time(self._claims(self._path(when)).get(name)) or EPOCH
+
+    def _claims(self, path: str) -> dict[str, object]:
+        """Fetch evidence of finality. A failed request provides none, but leaves the price valid."""
+        try:
+            return self.node.get_json(path, MAX_PAGE_BYTES)
+        except GossipPriceError:
+            return {}
 
 
 class _Watch:

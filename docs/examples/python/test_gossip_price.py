@@ -26,6 +26,7 @@ from gossip_price import Client, GossipPriceError, StalePair, Verifier
 ROOT = Path(__file__).resolve().parents[3]
 VECTORS = json.loads((ROOT / "consensus/testdata/vectors.json").read_text())
 SHARED = json.loads(subprocess.check_output(["node", ROOT / "deploy/typescript/test/cases.js"], timeout=60))
+HISTORY = json.loads(subprocess.check_output(["node", ROOT / "deploy/typescript/test/history-cases.js"], timeout=60))
 NETWORK, ROSTER, ROUNDS, STALE = SHARED["network"], SHARED["roster"], SHARED["rounds"], SHARED["staleRow"]
 MODIFIED = {**ROUNDS[0], "price": "9999"}
 HALT, NO_HALT = r"^(?!.*(another node|check the)).*reports a halt", r"^(?!.*halt).*another node"
@@ -135,7 +136,7 @@ class MockNodeTest(OfflineTest):
                 requests.append((self.path.removeprefix("/api/v1/"), self.headers["Authorization"]))
                 if "stream" in self.path:
                     event_ids.append(self.headers["Last-Event-ID"])
-                replies = routes[self.path]
+                replies = routes.get(self.path, [reply(status=404)])
                 text, then = replies.pop(0) if len(replies) > 1 else replies[0]
                 with suppress(OSError):
                     self.wfile.write(text.encode())
@@ -408,6 +409,30 @@ class RequestTest(MockNodeTest):
         self.assertEqual(client.at("ETH-USD", when, max_age=1).price, Decimal("2.5"))
         for code in "mismatch", "stale", "malformed":
             self.assertFails(code, client.at, "ETH-USD", when, max_age=1)
+
+    def serve_case(self, case):
+        def to_reply(response):
+            return reply(status=response) if isinstance(response, int) else reply(json.dumps(response))
+
+        client, _ = self.serve(others={path: map(to_reply, responses) for path, responses in case["routes"].items()})
+        return client
+
+    def test_at_returns_the_row_and_its_finality(self):
+        for case in HISTORY["atCases"]:
+            with self.subTest(case["name"]):
+                time.time.return_value = second(case["now"]).timestamp()
+                result = self.serve_case(case).at("ETH-USD", second(3), max_age=60)
+                self.assertEqual((str(result.price), result.final), (case["price"], case["final"]))
+                self.assertEqual(Verifier(NETWORK, ROSTER).verify(result.row, "ETH-USD", max_age=60), result)
+
+    def test_range_is_complete_or_fails(self):
+        for case in HISTORY["rangeCases"]:
+            with self.subTest(case["name"]):
+                try:
+                    got = ",".join(map(describe, self.serve_case(case).range("ETH-USD", second(0.5), second(3.5))))
+                except GossipPriceError as error:
+                    got = error.code
+                self.assertEqual(got, case["want"])
 
     def test_range_follows_the_cursor_through_large_and_empty_pages(self):
         pages = {"": page([ROUNDS[3]] * 100, "a&b"), "&cursor=a%26b": page([], "c"), "&cursor=c": page([ROUNDS[2], ROUNDS[1]])}
