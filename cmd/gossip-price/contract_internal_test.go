@@ -101,7 +101,8 @@ func TestContractCheckReportsMismatchedSettings(t *testing.T) {
 		{chain.checkArgs(dir, address, "--network", "other"), exitFailure, `"acme", not "other"`, ""},
 		{chain.checkArgs(newOrgDir(t), address, "--network", "x", "--json"), exitFailure, `"calls":[]`, ""},
 		{chain.checkArgs(dir, address, "--owner", repeatedAddress(2)), exitFailure, "transferOwnership", ""},
-		{chain.checkArgs(dir, address, "--interval", "1m"), exitFailure, "maxAge…660 s…120 s", ""},
+		{chain.checkArgs(dir, address, "--interval", "1m"), 0, "WARNING…660 s…--max-age 120s", ""},
+		{chain.checkArgs(dir, address, "--max-age", "2m"), exitFailure, "maxAge…660 s…120 s", ""},
 		{chain.checkArgs(file, address, "--quorum", "3"), 0, "maxAge was not checked", ""},
 		{chain.checkArgs(dir, feed), exitFailure, "", "is not a GossipPrice"},
 		{chain.checkArgs(dir, repeatedAddress(2)), exitFailure, "", "no contract at"},
@@ -111,7 +112,7 @@ func TestContractCheckReportsMismatchedSettings(t *testing.T) {
 	}
 	_, err := chain.query("GossipPrice", address, "renounceOwnership")
 	chain.check(err)
-	expect(t, exitFailure, "has no owner", "", "", chain.checkArgs(dir, address, "--interval", "1m")...)
+	expect(t, exitFailure, "has no owner", "", "", chain.checkArgs(dir, address, "--max-age", "2m")...)
 }
 
 // Editing a Solidity comment changes the bytecode's metadata hash, so no command may depend on the exact code.
@@ -150,7 +151,7 @@ func TestContractCommandsHandleAV1Contract(t *testing.T) {
 	chain := newTestChain(t)
 	dir := newOrgDir(t)
 	address := chain.deployFirstRelease(dir, "--max-age", "1h")
-	data := expect(t, exitFailure, "0x", "v1 contract", "", chain.checkArgs(dir, address, "--data")...)
+	data := expect(t, exitFailure, "0x", "v1 contract", "", chain.checkArgs(dir, address, "--max-age", "11m", "--data")...)
 	chain.send(address, data)
 	expect(t, 0, "v1 contract", "", "", chain.checkArgs(dir, address)...)
 	changeOrg(t, dir, "--add a --at 2126-12-24")

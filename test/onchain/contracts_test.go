@@ -39,9 +39,11 @@ func TestContractGuidesWorkEndToEnd(t *testing.T) {
 	o.pushFirstPrice()
 	o.readFromSolidity()
 	o.transferToMultisig()
+	o.run("cast send $CONTRACT $(gossip-price contract check acme --max-age 3m --data) --private-key $KEY")
 	o.changeRoster()
 	o.revoke()
-	guide.next("MAX_AGE=") // TestWrongPriceStaysClearedOnlyAfterMaxAge runs these two
+	o.expect(o.run("cast call $CONTRACT 'settings()(address[],uint8,uint32)'"), "\n180\n") // both kept the raised maxAge
+	guide.next("MAX_AGE=")                                                                 // TestWrongPriceStaysClearedOnlyAfterMaxAge runs these two
 	guide.next("--wrong-price")
 }
 

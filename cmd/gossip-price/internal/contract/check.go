@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
 )
 
@@ -55,7 +56,11 @@ func checkCommand(env *cli.Env) *cobra.Command {
 		Long: `Compare a deployed GossipPrice contract with the roster: the network name,
 maxAge, and the members and quorum, both current and scheduled. If they differ,
 print the calls that the owner must send, in order, and when to send each one.
-The exit code is 0 only if there are no differences.` + networkHelp,
+The exit code is 0 only if there are no differences.
+
+Calls that change the roster keep the contract's maxAge, unless you pass
+--max-age. Once the roster matches, a maxAge that is too short to last from one
+price to the next counts as a difference.` + networkHelp,
 		Example: `  gossip-price contract check acme --rpc https://RPC --contract 0x..
   gossip-price contract check roster.txt --network acme --interval 10m --json
 
@@ -182,11 +187,7 @@ func (c *comparison) compare(
 			"to cancel that, the owner must call transferOwnership with the zero address", state.pending))
 	}
 	c.warn(state, network, now)
-	planner := state.Plan
-	if state.isV1 {
-		planner = state.PlanFirstRelease
-	}
-	plan := planner(network.Goal, now)
+	plan := c.plan(state, network, now)
 	c.Differences = append(c.Differences, plan.Differences...)
 	if len(plan.Calls) > 0 && state.owner == (signing.Address{}) {
 		c.addDifference("the contract has no owner and cannot be reconfigured; deploy a new contract")
@@ -194,6 +195,26 @@ func (c *comparison) compare(
 	}
 	c.Calls, err = encodeCalls(plan.Calls...)
 	return err
+}
+
+// plan returns the differences and the calls that fix them. The owner may have chosen the contract's maxAge, so
+// a roster change keeps it. It may also be left over from another interval, which the chain doesn't reveal.
+func (c *comparison) plan(state contractState, network contractNetwork, now time.Time) contracts.Plan {
+	planner := state.Plan
+	if state.isV1 {
+		planner = state.PlanFirstRelease
+	}
+	if network.hasMaxAgeFlag || network.MaxAge == 0 || network.MaxAge == state.MaxAge {
+		return planner(network.Goal, now)
+	}
+	rosterOnly := planner(contracts.Goal{Roster: network.Roster, Round: network.Round}, now)
+	expiresBetweenPrices := state.MaxAge <= network.MaxAge-maxAgeMargin
+	if expiresBetweenPrices && len(rosterOnly.Differences) == 0 {
+		return planner(network.Goal, now)
+	}
+	c.Warnings = append(c.Warnings, fmt.Sprintf("keeping the contract's maxAge of %d s; if the owner didn't choose it, "+
+		"pass --max-age %ds, the default for this network", c.MaxAge, network.MaxAge/time.Second))
+	return rosterOnly
 }
 
 // warnIfOutdated warns if the contract's current or scheduled signers match no period of the roster. A contract that

@@ -50,7 +50,8 @@ type networkFlags struct {
 // contractNetwork is a contract's desired configuration. The name, Round and MaxAge are zero if unspecified.
 type contractNetwork struct {
 	contracts.Goal
-	name string
+	name          string
+	hasMaxAgeFlag bool // MaxAge is from --max-age, and not the default
 }
 
 func (n *networkFlags) register(f *pflag.FlagSet) {
@@ -61,7 +62,8 @@ func (n *networkFlags) register(f *pflag.FlagSet) {
 	cli.DurationFlag(f, &n.heartbeat, "heartbeat", 0,
 		"longest `DURATION` between updates (the nodes' GP_HEARTBEAT); only if they set GP_DEVIATIONTHRESHOLD")
 	cli.DurationFlag(f, &n.maxAge, "max-age", 0,
-		"make the contract reject prices older than `DURATION` (default: the interval or heartbeat, plus 1m)")
+		"make the contract reject prices older than `DURATION` "+
+			"(default: its current maxAge if known, or else the interval or heartbeat, plus 1m)")
 }
 
 // read loads the network from source (an org directory, a roster file or an address list) and applies the flags.
@@ -73,8 +75,9 @@ func (n *networkFlags) read(source string, now time.Time) (contractNetwork, erro
 	round := cmp.Or(n.round, network.Round)
 	maxAge := cmp.Or(n.maxAge, defaultMaxAge(round, cmp.Or(n.heartbeat, network.Heartbeat)))
 	return contractNetwork{
-		Goal: contracts.Goal{Roster: network.Roster, Round: round, MaxAge: maxAge},
-		name: cmp.Or(n.name, network.Name),
+		Goal:          contracts.Goal{Roster: network.Roster, Round: round, MaxAge: maxAge},
+		name:          cmp.Or(n.name, network.Name),
+		hasMaxAgeFlag: n.maxAge != 0,
 	}, nil
 }
 

@@ -1,8 +1,10 @@
 package contract
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -14,8 +16,12 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
 )
+
+// maxAgeTimeout limits how long an unresponsive RPC provider can delay a revocation.
+const maxAgeTimeout = 5 * time.Second
 
 // revokeFlags holds the flags of contract revoke.
 type revokeFlags struct {
@@ -50,13 +56,16 @@ keeps the stored prices. See docs/guides/members.md for the whole procedure.
 
 If the network signed a wrong price, signing a correct one is usually the better
 fix. Otherwise, stop the pair, wait out maxAge, and pass --wrong-price, which
-needs no stolen key and clears every pair. See docs/guides/contracts.md.` + networkHelp,
+needs no stolen key and clears every pair. See docs/guides/contracts.md.
+
+The call also sets maxAge. To keep the contract's value, set GP_RELAYRPC and
+GP_RELAYCONTRACT so that the command can read it, or pass it as --max-age.` + networkHelp,
 		Example: `  data=$(gossip-price contract revoke acme --stolen node1,node2,node3) &&
     cast send CONTRACT $data --ledger
   gossip-price contract revoke acme --stolen node1 --keep-prices --json
   gossip-price contract revoke acme --wrong-price`,
 		Args: cli.OneArg,
-		RunE: func(_ *cobra.Command, args []string) error { return revokeKeys(env, &flags, args[0]) },
+		RunE: func(c *cobra.Command, args []string) error { return revokeKeys(c.Context(), env, &flags, args[0]) },
 	}
 	f := c.Flags()
 	flags.register(f)
@@ -69,10 +78,14 @@ needs no stolen key and clears every pair. See docs/guides/contracts.md.` + netw
 	return c
 }
 
-func revokeKeys(env *cli.Env, flags *revokeFlags, source string) error {
+func revokeKeys(ctx context.Context, env *cli.Env, flags *revokeFlags, source string) error {
 	now := time.Now()
 	network, err := flags.read(source, now)
 	if err != nil {
+		return err
+	}
+	readErr := network.keepMaxAge(ctx) // not fatal, because a revocation is urgent
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 	if err := network.requireMaxAge(); err != nil {
@@ -89,6 +102,10 @@ func revokeKeys(env *cli.Env, flags *revokeFlags, source string) error {
 	if err != nil {
 		return err
 	}
+	if readErr != nil {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("cannot read the contract's maxAge (%v), so the call sets "+
+			"the default of %d s; if the owner chose another value, pass it as --max-age", readErr, r.MaxAge))
+	}
 	if flags.wrongPrice {
 		r.adaptToWrongPrice(network.Roster)
 	}
@@ -96,6 +113,36 @@ func revokeKeys(env *cli.Env, flags *revokeFlags, source string) error {
 		return writeJSON(env, r)
 	}
 	return writeData(env, r.explain(network.Roster, flags.wrongPrice), r.Data)
+}
+
+// keepMaxAge replaces the default maxAge with that of the contract at GP_RELAYCONTRACT.
+func (n *contractNetwork) keepMaxAge(ctx context.Context) error {
+	if n.hasMaxAgeFlag {
+		return nil
+	}
+	rpc, err := config.RelayRPC()
+	if err != nil {
+		return err
+	}
+	contract := os.Getenv("GP_RELAYCONTRACT")
+	if rpc == "" || contract == "" {
+		return errors.New("GP_RELAYRPC or GP_RELAYCONTRACT is not set")
+	}
+	address, err := parseChainAddress("GP_RELAYCONTRACT", contract)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxAgeTimeout)
+	defer cancel()
+	state, err := fetchContractState(ctx, rpc, address)
+	if err != nil {
+		return err
+	}
+	if n.name != "" && n.name != state.network {
+		return fmt.Errorf("GP_RELAYCONTRACT belongs to network %.80q, not %q", state.network, n.name)
+	}
+	n.MaxAge = state.MaxAge
+	return nil
 }
 
 // findStolen resolves names or addresses to a sorted list of addresses. Each must be in the roster, so that a

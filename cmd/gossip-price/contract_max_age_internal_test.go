@@ -1,0 +1,89 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"testing"
+)
+
+func (c *testChain) expectMaxAge(address, want, after string) {
+	c.t.Helper()
+	settings, err := c.query("GossipPrice", address, "settings")
+	c.check(err)
+	if got := fmt.Sprint(settings[2], "s"); got != want {
+		c.t.Errorf("after %s: maxAge is %s, want %s", after, got, want)
+	}
+}
+
+// The default maxAge is 660 s.
+func TestRosterChangeKeepsTheOwnersMaxAge(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	flags := []string{"--network", "acme", "--interval", "10m"}
+	members := repeatedAddress(2) + "," + repeatedAddress(3) + "," + repeatedAddress(4) + ",quorum=3"
+	recorded, err := filepath.Glob("../../test/released/testdata/*/contracts/GossipPrice.json")
+	if len(recorded) == 0 {
+		t.Fatalf("found no released contracts (error: %v)", err)
+	}
+	for _, file := range recorded {
+		release := filepath.Base(filepath.Dir(filepath.Dir(file)))
+		for _, maxAge := range []string{"1800s", "630s", "120s"} {
+			address := chain.deployRelease(release, append(flags, members, "--max-age", maxAge)...)
+			check := chain.checkArgs(members+","+repeatedAddress(5), address, append(flags, "--data")...)
+			chain.send(address, expect(t, exitFailure, "0x", "", "", check...))
+			chain.expectMaxAge(address, maxAge, "adding a member to the contract of "+release)
+		}
+	}
+}
+
+// A long maxAge may also be left over from longer rounds, so check says how to restore the default.
+func TestContractCheckLowersMaxAgeOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgDir(t)
+	address := chain.deploy(dir, "--max-age", "30m")
+	changeOrg(t, dir, "--add a --remove node1 --at +48h")
+	chain.send(address, expect(t, exitFailure, "0x", "", "", chain.checkArgs(dir, address, "--data")...))
+	expect(t, 0, "WARNING…1800 s…--max-age 660s", "", "", chain.checkArgs(dir, address)...)
+	expect(t, 0, `"warnings":[]`, "", "", chain.checkArgs(dir, address, "--max-age", "30m", "--json")...)
+	chain.send(address, expect(t, exitFailure, "0x", "", "", chain.checkArgs(dir, address, "--max-age", "660s", "--data")...))
+	chain.expectMaxAge(address, "660s", "--max-age 660s")
+}
+
+func TestContractCheckRaisesMaxAgeIfPricesExpireBetweenUpdates(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgDir(t)
+	for flag, want := range map[string]string{"--interval=11m": "720s", "--heartbeat=1h": "3660s"} {
+		address := chain.deploy(dir)
+		expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address, flag, "--max-age", "660s")...)
+		chain.send(address, expect(t, exitFailure, "0x", "too old", "", chain.checkArgs(dir, address, flag, "--data")...))
+		chain.expectMaxAge(address, want, flag)
+	}
+}
+
+// A revocation is urgent, so it must also work if the contract can't be read.
+func TestContractRevokeKeepsTheOwnersMaxAgeOrWarns(t *testing.T) {
+	chain := newTestChain(t)
+	dir := newOrgDir(t)
+	changeOrg(t, dir, "--add a --remove node1 --at now")
+	failing := httptest.NewServer(http.NotFoundHandler())
+	defer failing.Close()
+	for _, c := range []struct{ rpc, flag, stderr, want string }{
+		{chain.url, "--keep-prices=false", "", "1800s"},
+		{chain.url, "--keep-prices", "", "1800s"},
+		{chain.url, "--wrong-price", "more than 1800 s", "1800s"},
+		{chain.url, "--max-age=15m", "", "900s"},
+		{chain.url, "--network=other", `WARNING…"acme"…--max-age`, "660s"},
+		{"", "--keep-prices", "WARNING…GP_RELAYRPC…--max-age", "660s"},
+		{failing.URL, "--keep-prices", "WARNING…404…--max-age", "660s"},
+	} {
+		address := chain.deploy(dir, "--max-age", "30m")
+		t.Setenv("GP_RELAYRPC", c.rpc)
+		t.Setenv("GP_RELAYCONTRACT", address)
+		chain.send(address, expect(t, 0, "0x", c.stderr, "", "contract", "revoke", dir, "--stolen", "node1", c.flag))
+		chain.expectMaxAge(address, c.want, fmt.Sprintf("revoke %s with the RPC URL %q", c.flag, c.rpc))
+	}
+}
