@@ -3,7 +3,11 @@
 //
 // Usage:
 //
-//	go run ./docs/examples/go URL PAIR NETWORK QUORUM ROSTER|ADDRESS...
+//	go run ./docs/examples/go [-max-age DURATION] URL PAIR NETWORK QUORUM ROSTER|ADDRESS...
+//
+// A faulty node can replay an old price with valid signatures, so set -max-age to a few times the interval between
+// your network's prices. The command logs an error instead of printing an older price, and when the last price
+// reaches that age. It exits if the node serves another network.
 //
 // QUORUM is ignored if the roster has quorum lines. The roster is read once, so restart the command with the new
 // file before a roster change takes effect.
@@ -14,6 +18,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"log"
@@ -32,28 +38,34 @@ import (
 // timeout limits the wait for a response or an event. An idle stream sends a keep-alive every 15 s.
 const timeout = 30 * time.Second
 
+// defaultMaxAge is long enough for any network, because rounds and GP_HEARTBEAT last at most a day.
+const defaultMaxAge = 25 * time.Hour
+
+var errWrongNetwork = errors.New("wrong network")
+
 func main() {
-	if len(os.Args) < 6 {
-		log.Fatal("usage: URL PAIR NETWORK QUORUM ROSTER|ADDRESS...")
+	maxAge := flag.Duration("max-age", defaultMaxAge, "reject a price whose round started more than `DURATION` ago")
+	flag.Parse()
+	args := flag.Args()
+	if len(args) < 5 {
+		log.Fatal("usage: [-max-age DURATION] URL PAIR NETWORK QUORUM ROSTER|ADDRESS...")
 	}
-	quorum, err := strconv.Atoi(os.Args[4])
+	if *maxAge <= 0 {
+		log.Fatal("-max-age must be positive")
+	}
+	quorum, err := strconv.Atoi(args[3])
 	if err != nil || quorum < 1 {
 		log.Fatal("QUORUM must be a positive integer")
 	}
-	verifier, err := newVerifier(os.Args[5:], quorum)
+	verifier, err := newVerifier(args[4:], quorum)
 	if err != nil {
 		log.Fatal(err)
 	}
-	r := reader{url: os.Args[1], pair: os.Args[2], network: os.Args[3], verifier: verifier, out: os.Stdout}
-	if err := r.printLatest(); err != nil {
-		log.Print(err)
+	r := reader{
+		url: args[0], pair: args[1], network: args[2], maxAge: *maxAge, verifier: verifier,
+		out: os.Stdout, log: log.Default(),
 	}
-	for {
-		if err := r.follow(); err != nil {
-			log.Print(err)
-		}
-		time.Sleep(time.Second) // the stream can close at any time, so reconnect
-	}
+	log.Fatal(r.run())
 }
 
 // newVerifier creates a verifier from a list of addresses or from the path of a roster file.
@@ -94,10 +106,29 @@ func parseAddresses(args []string) ([]signing.Address, error) {
 
 type reader struct {
 	url, pair, network string
+	maxAge             time.Duration
 	verifier           *consensus.Verifier
 	out                io.Writer
+	log                *log.Logger
 	event              string          // ID of the last event, for resuming the stream
-	round              consensus.Round // round of the last price printed
+	round              consensus.Round // round of the newest verified price
+	expiry             *time.Timer     // fires when the last price printed reaches maxAge
+}
+
+// run prints prices until the node turns out to serve another network. It logs other errors and retries.
+func (r *reader) run() error {
+	for {
+		for _, step := range []func() error{r.printLatest, r.follow} {
+			err := step()
+			if errors.Is(err, errWrongNetwork) {
+				return err
+			}
+			if err != nil {
+				r.log.Print(err)
+			}
+		}
+		time.Sleep(time.Second) // the stream can close at any time, so reconnect
+	}
 }
 
 // get requests a route for the reader's pair, and returns the body of a successful response.
@@ -174,22 +205,42 @@ func (r *reader) handle(eventType, data string) error {
 		return r.print(&row)
 	case "missed": // the node restarted or this reader fell behind, so the latest price may never be streamed
 		if err := r.printLatest(); err != nil {
-			log.Print(err) // the stream itself still works
+			r.log.Print(err) // the stream itself still works
 		}
 	}
 	return nil
 }
 
-// print verifies a row, and prints it if it belongs to the expected network and pair and is newer than the
-// last one. A stream sends each row twice, and not always in round order.
+// print verifies a row, and prints it if it is the pair's newest so far and within the maximum age. A stream sends
+// each row twice, and not always in round order.
 func (r *reader) print(row *consensus.Row) error {
 	if err := r.verifier.Verify(row); err != nil {
 		return err
 	}
-	if row.Network == r.network && string(row.Pair) == r.pair && row.Round() > r.round {
-		r.round = row.Round()
-		age := time.Since(row.ObservedTime.UTC()).Round(time.Millisecond)
-		fmt.Fprintf(r.out, "%s %s, observed %s ago\n", row.Pair, row.Price, age)
+	if row.Network != r.network {
+		return fmt.Errorf("%w: the node's price is for %q, not %q; check URL and NETWORK", errWrongNetwork, row.Network, r.network)
 	}
+	if string(row.Pair) != r.pair || row.Round() <= r.round {
+		return nil
+	}
+	r.round = row.Round()
+	start := r.round.Start()
+	remaining := r.maxAge - max(time.Since(start), 0)
+	if remaining < 0 {
+		r.logStale(start) // keep the stream open, because a newer price may follow
+		return nil
+	}
+	if r.expiry != nil {
+		r.expiry.Stop()
+	}
+	r.expiry = time.AfterFunc(remaining, func() { r.logStale(start) })
+	age := time.Since(row.ObservedTime.UTC()).Round(time.Millisecond)
+	fmt.Fprintf(r.out, "%s %s, observed %s ago\n", row.Pair, row.Price, age)
 	return nil
+}
+
+// logStale reports that the newest price is too old to use.
+func (r *reader) logStale(roundStart time.Time) {
+	r.log.Printf("the %s price is stale: it is %s old, and the maximum age is %s; try another node or raise -max-age",
+		r.pair, time.Since(roundStart).Round(time.Second), r.maxAge)
 }

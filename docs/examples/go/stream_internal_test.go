@@ -3,6 +3,8 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"log"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -51,7 +53,10 @@ func TestFollowPrintsOnlyNewerVerifiedPrices(t *testing.T) {
 			t.Parallel()
 			var out strings.Builder
 			url := serveNode(t, test.stream, test.latest)
-			r := reader{url: url, pair: "ETH-USD", network: "acme", verifier: verifier, out: &out}
+			r := reader{
+				url: url, pair: "ETH-USD", network: "acme", maxAge: math.MaxInt64, verifier: verifier,
+				out: &out, log: log.New(t.Output(), "", 0),
+			}
 			if err := r.follow(); (err != nil) != test.wantError {
 				t.Errorf("got error %v, want an error = %t", err, test.wantError)
 			}
