@@ -99,7 +99,24 @@ func describeResponse(description, media string, body reflect.Type) object {
 func schemaOf(body reflect.Type) *jsonschema.Schema {
 	// ForType fails only for types that have no JSON representation.
 	schema, _ := jsonschema.ForType(body, &jsonschema.ForOptions{TypeSchemas: customSchemas()})
+	allowUnknownFields(schema)
 	return schema
+}
+
+// allowUnknownFields removes the "additionalProperties": false that ForType gives every struct, because later
+// versions may add fields. A map keeps the schema of its values.
+func allowUnknownFields(s *jsonschema.Schema) {
+	if s == nil {
+		return
+	}
+	if s.AdditionalProperties != nil && s.AdditionalProperties.Not != nil { // false is represented as {"not": {}}
+		s.AdditionalProperties = nil
+	}
+	allowUnknownFields(s.AdditionalProperties)
+	allowUnknownFields(s.Items)
+	for _, property := range s.Properties {
+		allowUnknownFields(property)
+	}
 }
 
 // customSchemas returns the schemas that reflection can't derive: enumerations and types with custom JSON

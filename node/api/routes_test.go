@@ -263,8 +263,35 @@ func TestOpenAPIMatchesRoutesAndResponses(t *testing.T) {
 	}
 }
 
+// Later versions may add fields, which a client that was generated from this document must accept.
+func TestOpenAPIAllowsUnknownFields(t *testing.T) {
+	t.Parallel()
+	_, get := serve(t, nil)
+	document := get("/v1/openapi.json").Body.String()
+	if closed := strings.Count(document, `"additionalProperties":false`); closed > 0 {
+		t.Errorf("%d schemas reject unknown fields, want none", closed)
+	}
+}
+
+// forbidUnknownFields makes every object in a schema reject the fields that it doesn't list.
+func forbidUnknownFields(s *jsonschema.Schema) {
+	if s == nil {
+		return
+	}
+	forbidUnknownFields(s.Items)
+	forbidUnknownFields(s.AdditionalProperties)
+	for _, property := range s.Properties {
+		forbidUnknownFields(property)
+	}
+	if s.AdditionalProperties == nil && (s.Type == "object" || slices.Contains(s.Types, "object")) {
+		s.AdditionalProperties = &jsonschema.Schema{Not: &jsonschema.Schema{}}
+	}
+}
+
+// expectMatchesSchema is stricter than the published schema: it also fails on an undocumented field.
 func expectMatchesSchema(t *testing.T, what string, schema *jsonschema.Schema, body []byte) {
 	t.Helper()
+	forbidUnknownFields(schema)
 	resolved, err := schema.Resolve(nil)
 	if err != nil {
 		t.Fatalf("%s: resolve the schema: %v", what, err)

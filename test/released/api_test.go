@@ -94,6 +94,9 @@ func missing(path string, old, today any) (lost []string) {
 			if text, isText := value.(string); isText && slices.Contains(proseFields, name) && text != "" {
 				continue
 			}
+			if allowed, isBool := value.(bool); isBool && !allowed && name == "additionalProperties" {
+				continue // clients must ignore unknown fields
+			}
 			if other, has := object[name]; has {
 				lost = append(lost, missing(path+"/"+name, value, other)...)
 			} else if !isParameterPattern(path + "/" + name) {
