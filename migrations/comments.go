@@ -3,16 +3,10 @@ package migrations
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strings"
-	"time"
 
 	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5"
 )
-
-// commentLockTimeout limits the wait for a VACUUM or an index build. Autovacuum yields after a second.
-const commentLockTimeout = 3 * time.Second
 
 // comment is the SQL comment of a table, column or index.
 type comment struct{ kind, relation, column, text string }
@@ -50,9 +44,8 @@ func takeComments(s *schema.Schema) (comments []comment) {
 	return comments
 }
 
-// addComments adds the missing comments. It never replaces one, because an operator may have written it. If the missing
-// indexes are built after the transaction, it returns the statements for their comments.
-func (m *migration) addComments(ctx context.Context, indexesLater bool) (later []string, err error) {
+// addComments adds the missing comments. It never replaces one, because an operator may have written it.
+func (m *migration) addComments(ctx context.Context) error {
 	const readComment = `SELECT coalesce(col_description(oid, coalesce(attnum, 0)), ''), pg_has_role(relowner, 'USAGE') IS NOT FALSE
 		FROM to_regclass(format('%I.%I', current_schema(), $1::text)) relation LEFT JOIN pg_class ON oid = relation
 			LEFT JOIN pg_attribute ON attrelid = oid AND attname = $2`
@@ -62,7 +55,7 @@ func (m *migration) addComments(ctx context.Context, indexesLater bool) (later [
 		var isOwner bool
 		err := m.tx.QueryRowContext(ctx, readComment, wanted.relation, wanted.column).Scan(&stored, &isOwner)
 		if err != nil {
-			return nil, fmt.Errorf("read comment on %s: %w", wanted.object(), err)
+			return fmt.Errorf("read comment on %s: %w", wanted.object(), err)
 		}
 		statement := commentSQL(wanted.object(), wanted.text)
 		switch {
@@ -71,31 +64,9 @@ func (m *migration) addComments(ctx context.Context, indexesLater bool) (later [
 			m.warn("the comment on %s differs from schema.hcl, and migrate kept %q; to replace it, run:\n%s;",
 				wanted.object(), stored, statement)
 		case !isOwner: // another role may check an up-to-date database
-		case indexesLater && slices.ContainsFunc(m.indexes, func(i index) bool { return i.name == wanted.relation }):
-			later = append(later, statement)
 		default:
 			statements = append(statements, statement)
 		}
 	}
-	return later, m.runComments(ctx, statements)
-}
-
-// runComments runs all statements or none. They block neither readers nor writers. Nodes work without comments, so a
-// failure is only a warning.
-func (m *migration) runComments(ctx context.Context, statements []string) error {
-	if len(statements) == 0 {
-		return nil
-	}
-	const setTimeout = "SET LOCAL lock_timeout = %d"
-	failure, err := m.attempt(ctx, func() error {
-		unrecorded := migration{tx: m.tx, dry: m.dry}
-		return unrecorded.runAll(ctx, fmt.Sprintf(setTimeout, commentLockTimeout.Milliseconds()),
-			strings.Join(statements, "; "), fmt.Sprintf(setTimeout, lockTimeout.Milliseconds()))
-	})
-	if failure != nil {
-		m.warn("the comments were not applied: %s; nodes work without them, so run migrate again later", failure.Message)
-	} else {
-		m.ran = append(m.ran, statements...)
-	}
-	return err
+	return m.runAll(ctx, statements...)
 }

@@ -25,7 +25,6 @@ func (m *migration) convert(
 	if err := m.lock(ctx, views); err != nil {
 		return err
 	}
-	m.converted = true
 	var definition, attached []string
 	if len(columns) == 0 {
 		if definition, attached, err = m.readDefinition(ctx, "prices"); err != nil {

@@ -1,28 +1,21 @@
 package migrations
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"strings"
-	"time"
+	"unicode"
 
 	"ariga.io/atlas/sql/migrate"
+	"ariga.io/atlas/sql/postgres"
 	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/stdlib"
 )
 
-const (
-	// largeTable is the size, in bytes, from which building an index would hold up inserts noticeably.
-	largeTable = 32 << 20
-	// buildLockTimeout limits each wait of a concurrent build for older transactions. That wait blocks no query, but
-	// Compose starts no node meanwhile.
-	buildLockTimeout = 2 * time.Minute
-	// attachLockTimeout limits the wait to attach the partitions' indexes, because inserts queue behind it.
-	attachLockTimeout = 10 * time.Second
-)
+// largeTable is the size, in bytes, from which building an index would hold up inserts noticeably.
+const largeTable = 32 << 20
 
 // ErrIndexUnfinished means that a migration was applied, except for an index that only makes reads faster.
 var ErrIndexUnfinished = errors.New("the other changes were applied, and nodes work without this index; to finish it, " +
@@ -35,21 +28,37 @@ const leafTables = `SELECT * FROM pg_class WHERE relkind = 'r'
 // index is an index of the prices table.
 type index struct {
 	name       string
+	table      string // qualified and quoted, because the user may run our SQL with another search_path
 	definition string // what follows the table's name in CREATE INDEX
+	where      string // the WHERE clause that ends the definition, if any
 }
 
 func (i index) createSQL() string {
-	return fmt.Sprintf("CREATE INDEX %s ON prices %s", pgx.Identifier{i.name}.Sanitize(), i.definition)
+	return fmt.Sprintf("CREATE INDEX %s ON %s %s", pgx.Identifier{i.name}.Sanitize(), i.table, i.definition)
 }
 
+// perChunkSQL is createSQL for a hypertable, with one transaction for each chunk.
+func (i index) perChunkSQL() string {
+	const with = " WITH (timescaledb.transaction_per_chunk"
+	if keys, options, found := strings.Cut(strings.TrimSuffix(i.definition, i.where), " WITH ("); found {
+		i.definition = keys + with + ", " + options + i.where
+	} else {
+		i.definition = keys + with + ")" + i.where
+	}
+	return i.createSQL()
+}
+
+// indexExists is true if table $1 has a finished index $2. An invalid partitioned index counts, because migrate never
+// leaves one, so it is the user's work in progress.
+const indexExists = `EXISTS (SELECT FROM pg_index JOIN pg_class ON oid = indexrelid
+	WHERE indrelid = to_regclass($1) AND relname = $2 AND (indisvalid OR relkind = 'I'))`
+
 // missingIndexes returns the indexes that an existing prices table doesn't have, including those that an
-// interrupted build left invalid. It removes them from the wanted schema, so that addIndexes can build them last.
+// interrupted build left invalid. It removes them from the wanted schema, so that they are built after the commit.
 func (m *migration) missingIndexes(ctx context.Context, driver migrate.Driver, wanted *schema.Schema) ([]index, error) {
 	prices, _ := wanted.Table("prices")
 	table := pgx.Identifier{wanted.Name, "prices"}.Sanitize()
-	const query = `SELECT to_regclass($1) IS NOT NULL AND NOT EXISTS (
-		SELECT FROM pg_index JOIN pg_class ON oid = indexrelid WHERE indrelid = to_regclass($1) AND relname = $2
-			AND (indisvalid OR relkind = 'I'))` // migrate never leaves a partitioned index invalid, so that is the user's
+	const query = "SELECT to_regclass($1) IS NOT NULL AND NOT " + indexExists
 	var missing []index
 	var kept []*schema.Index
 	for _, i := range prices.Indexes {
@@ -67,124 +76,141 @@ func (m *migration) missingIndexes(ctx context.Context, driver migrate.Driver, w
 			return nil, err
 		}
 		_, definition, _ := strings.Cut(statements[0], `."prices" `)
-		missing = append(missing, index{name: i.Name, definition: definition})
+		var where string
+		if predicate := attribute[*postgres.IndexPredicate](i.Attrs); predicate != nil {
+			where = strings.TrimRightFunc(" WHERE "+predicate.P, unicode.IsSpace)
+		}
+		missing = append(missing, index{name: i.Name, table: table, definition: definition, where: where})
 	}
 	prices.Indexes = kept
 	return missing, nil
 }
 
-// addIndexes builds indexes in the transaction if the table is small, or if they can't be built concurrently.
-// Otherwise it returns the statements for buildConcurrently.
-func (m *migration) addIndexes(ctx context.Context, conn *sql.Conn, indexes []index) (later []string, err error) {
-	if len(indexes) == 0 {
-		return nil, nil
-	}
-	const query = `SELECT (SELECT coalesce(sum(pg_relation_size(oid)), 0) FROM (` + leafTables + `) leaves) >= $1,
-			relkind = 'p', relkind = 'r' AND relhassubclass, pg_backend_pid()
-		FROM pg_class WHERE oid = 'prices'::regclass`
-	var isLarge, isPartitioned, hasChildren bool
-	var backend uint32
-	err = m.tx.QueryRowContext(ctx, query, largeTable).Scan(&isLarge, &isPartitioned, &hasChildren, &backend)
-	if err != nil {
-		return nil, fmt.Errorf("read size of table prices: %w", err)
-	}
-	const blocks = "-- building an index blocks inserts until migrate ends, and nodes keep their prices pending; "
-	switch {
-	case hasChildren:
-		m.ran = append(m.ran, blocks+"a hypertable can't be indexed concurrently")
-	case !isLarge:
-	case m.converted:
-		m.ran = append(m.ran, blocks+"the conversion has already locked the table")
-	case isPooled(conn, backend): // a concurrent build needs the settings and the lock of one session
-		m.ran = append(m.ran, blocks+"to avoid that, connect to the server directly instead of through a pooler")
-	default:
-		return m.planConcurrentBuilds(ctx, indexes, isPartitioned)
-	}
-	for _, i := range indexes {
-		unfinished, err := m.queryStrings(ctx, leafIndexes+"SELECT 'DROP INDEX ' || built FROM parts WHERE NOT valid", i.name)
-		if err != nil {
-			return nil, fmt.Errorf("look up index %s: %w", i.name, err)
+// addIndex builds an index, or warns if that would block inserts on a large table. Postgres can't index a partitioned
+// table concurrently, but its CREATE INDEX adopts the indexes that the partitions already have.
+func (o *optional) addIndex(ctx context.Context, i index) (added bool, err error) {
+	var work indexWork
+	err = o.step(ctx, func(ctx context.Context) (err error) {
+		if work, err = o.remainingWork(ctx, i); err != nil || work.isDone || work.isLarge {
+			return err
 		}
-		if err := m.runAll(ctx, append(unfinished, i.createSQL())...); err != nil {
-			return nil, err
-		}
-	}
-	return nil, nil
-}
-
-// isPooled reports whether conn goes through a connection pooler, which announces a process ID of its own.
-func isPooled(conn *sql.Conn, backend uint32) bool {
-	var announced uint32
-	_ = conn.Raw(func(driver any) error { // if conn is closed, the next statement fails
-		if c, ok := driver.(*stdlib.Conn); ok {
-			announced = c.Conn().PgConn().PID()
-		}
-		return nil
+		return o.runAll(ctx, append(work.drops(), i.createSQL())...)
 	})
-	return announced != backend
+	switch {
+	case err != nil:
+		return false, err
+	case work.isDone || !work.isLarge:
+		return true, nil
+	case o.dry && o.partitions:
+		o.ran = append(o.ran, fmt.Sprintf("-- index %q can be planned once the partitions exist", i.name))
+		return false, nil
+	case work.isHypertable:
+		o.skipIndex(i, "TimescaleDB can't build it without blocking inserts",
+			"run this SQL, which blocks inserts into one chunk at a time", append(work.drops(), i.perChunkSQL()))
+		return false, nil
+	case o.pooled: // a concurrent build needs the settings and the lock of one session
+		o.skipIndex(i, "migrate can't build it through a connection pooler without blocking inserts",
+			"either point GP_DATABASEURL directly at the server, or run each of these statements outside a transaction",
+			work.concurrentSQL())
+		return false, nil
+	}
+	if err = o.runConcurrently(ctx, work.concurrentSQL()); err == nil && work.isPartitioned {
+		err = o.step(ctx, func(ctx context.Context) error { return o.run(ctx, i.createSQL()) })
+	}
+	return err == nil, err
 }
 
-// leafIndexes names each leaf table's part of the index $1, such as prices_2026_11_candles for prices_candles, or
-// prices_2026_11__eth for eth. The columns built and valid are null if that part doesn't exist.
-const leafIndexes = `WITH parts AS (
-	SELECT leaves.oid::regclass AS leaf, name, indexrelid::regclass AS built, indisvalid AS valid
-	FROM (` + leafTables + `) leaves CROSS JOIN concat(CASE WHEN relname = 'prices' OR starts_with($1, 'prices')
-			THEN replace($1, 'prices', left(relname, 48)) ELSE left(relname, 48) || '__' || $1 END) name
-		LEFT JOIN pg_index ON indrelid = leaves.oid
-			AND indexrelid = to_regclass(format('%s.%I', relnamespace::regnamespace, name))
+func (o *optional) skipIndex(i index, reason, remedy string, statements []string) {
+	o.ran = append(o.ran, fmt.Sprintf("-- index %q is skipped", i.name))
+	o.warn("index %s is skipped, because the table is large and %s. Nodes work without the index. "+
+		"To add it, %s, and then run migrate again:\n%s;", i.name, reason, remedy, strings.Join(statements, ";\n"))
+}
+
+// indexWork is what remains to be done for an index.
+type indexWork struct {
+	isDone        bool // another migration has built it since the commit
+	isLarge       bool // counts only the tables that still need the index
+	isPartitioned bool
+	isHypertable  bool
+	invalid       []string // the quoted names of the indexes that an interrupted build left
+	builds        []string // a concurrent build for each table that still needs the index
+}
+
+func (w indexWork) drops() (statements []string) {
+	for _, name := range w.invalid {
+		statements = append(statements, "DROP INDEX "+name)
+	}
+	return statements
+}
+
+func (w indexWork) concurrentSQL() (statements []string) {
+	for _, name := range w.invalid {
+		statements = append(statements, "DROP INDEX CONCURRENTLY "+name)
+	}
+	return append(statements, w.builds...)
+}
+
+// indexParts finds the existing parts of the index with the name $1 and the definition $2, and the leaf tables that
+// have no valid part. On a partition, Postgres names the part and adopts it by its definition, so names can't collide.
+const indexParts = `WITH leaves AS (
+	SELECT *, format('%s.%I', relnamespace::regnamespace, relname) AS name FROM (` + leafTables + `) tables
+), parts AS (
+	SELECT indrelid, indisvalid, format('%s.%I', part.relnamespace::regnamespace, part.relname) AS name
+	FROM leaves JOIN pg_index ON indrelid = leaves.oid JOIN pg_class part ON part.oid = indexrelid
+	WHERE NOT part.relispartition AND CASE WHEN leaves.relispartition
+		THEN pg_get_indexdef(part.oid) = format('CREATE INDEX %I ON %s %s', part.relname, leaves.name, $2::text)
+		ELSE part.relname = $1::text END
+), unindexed AS (
+	SELECT * FROM leaves WHERE oid NOT IN (SELECT indrelid FROM parts WHERE indisvalid)
 ) `
 
-// planConcurrentBuilds returns statements that build indexes while inserts continue. Postgres can't do that for a
-// partitioned table, but its CREATE INDEX adopts the indexes that the partitions already have.
-func (m *migration) planConcurrentBuilds(ctx context.Context, indexes []index, isPartitioned bool) ([]string, error) {
-	const query = leafIndexes + `SELECT statement FROM parts, LATERAL (VALUES
-			(1, 'DROP INDEX CONCURRENTLY ' || built),
-			(2, format('CREATE INDEX CONCURRENTLY %I ON %s %s', name, leaf, $2::text))) steps (step, statement)
-		WHERE valid IS NOT TRUE AND statement IS NOT NULL ORDER BY name, step`
-	var statements []string
-	for _, i := range indexes {
-		builds, err := m.queryStrings(ctx, query, i.name, i.definition)
-		if err != nil {
-			return nil, fmt.Errorf("plan index %s: %w", i.name, err)
-		}
-		statements = append(statements, builds...)
-		if isPartitioned {
-			statements = append(statements,
-				"-- the next statement blocks inserts briefly, to attach the partitions' indexes", i.createSQL())
-		}
+func (m *migration) remainingWork(ctx context.Context, i index) (w indexWork, err error) {
+	const (
+		state   = "SELECT " + indexExists + ", relkind = 'p' FROM pg_class WHERE oid = to_regclass($1)"
+		invalid = indexParts + "SELECT name FROM parts WHERE NOT indisvalid ORDER BY 1"
+		builds  = indexParts + `SELECT concat_ws(' ', 'CREATE INDEX CONCURRENTLY',
+			CASE WHEN NOT relispartition THEN quote_ident($1) END, 'ON', name, $2) FROM unindexed ORDER BY 1`
+		// A hypertable's rows are in chunks, which inherit from it.
+		isLarge = indexParts + `SELECT coalesce(sum(pg_table_size(oid)), 0) >= $3 FROM (SELECT oid FROM unindexed
+			UNION SELECT inhrelid FROM unindexed JOIN pg_inherits ON inhparent = oid) tables`
+	)
+	if err := m.tx.QueryRowContext(ctx, state, i.table, i.name).Scan(&w.isDone, &w.isPartitioned); err != nil {
+		return w, fmt.Errorf("inspect table prices: %w", err)
 	}
-	return statements, nil
+	definition := i.definition
+	if w.isPartitioned {
+		definition, err = m.storedDefinition(ctx, i)
+	} else {
+		w.isHypertable, err = m.isHypertable(ctx)
+	}
+	if err != nil {
+		return w, err
+	}
+	var invalidErr, buildsErr error
+	w.invalid, invalidErr = m.queryStrings(ctx, invalid, i.name, definition)
+	w.builds, buildsErr = m.queryStrings(ctx, builds, i.name, definition)
+	sizeErr := m.tx.QueryRowContext(ctx, isLarge, i.name, definition, largeTable).Scan(&w.isLarge)
+	if err := cmp.Or(invalidErr, buildsErr, sizeErr); err != nil {
+		return w, fmt.Errorf("find unindexed tables: %w", err)
+	}
+	return w, nil
 }
 
-// keepSession extends the migration lock and the transaction's timeouts to the session, for buildConcurrently.
-func (m *migration) keepSession(ctx context.Context) error {
-	const keepForSession = `SELECT pg_advisory_lock($1), count(set_config(name, setting, false)) FROM pg_settings
-		WHERE name IN ('search_path', 'statement_timeout', 'transaction_timeout', 'client_connection_check_interval')`
-	if _, err := m.tx.ExecContext(ctx, keepForSession, int64(lockKey)); err != nil {
-		return fmt.Errorf("keep migration lock: %w", err)
+// storedDefinition returns the definition of an index as Postgres spells it. It creates the index on an empty copy of
+// the table, which no other session sees.
+func (m *migration) storedDefinition(ctx context.Context, i index) (definition string, err error) {
+	const (
+		create = "SAVEPOINT trial; CREATE TABLE gossip_price_trial (LIKE prices); CREATE INDEX ON gossip_price_trial "
+		read   = `SELECT substring(pg_get_indexdef(indexrelid) FROM '[.]gossip_price_trial (USING .*)')
+			FROM pg_index WHERE indrelid = 'gossip_price_trial'::regclass`
+	)
+	_, createErr := m.tx.ExecContext(ctx, create+i.definition)
+	readErr := m.tx.QueryRowContext(ctx, read).Scan(&definition)
+	_, undoErr := m.tx.ExecContext(ctx, "ROLLBACK TO trial; RELEASE trial")
+	if err := cmp.Or(createErr, readErr, undoErr); err != nil {
+		return "", fmt.Errorf("try the index on an empty table: %w", err)
 	}
-	return nil
-}
-
-// buildConcurrently runs the result of addIndexes, after the transaction.
-func (m *migration) buildConcurrently(ctx context.Context, conn *sql.Conn, statements []string) error {
-	for _, statement := range statements {
-		timeout := attachLockTimeout
-		if strings.Contains(statement, "INDEX CONCURRENTLY") {
-			timeout = buildLockTimeout
-		}
-		stop := m.reportProgress(statement)
-		_, err := conn.ExecContext(ctx, fmt.Sprintf("SET lock_timeout = %d", timeout.Milliseconds()))
-		if err == nil {
-			_, err = conn.ExecContext(ctx, statement)
-		}
-		stop()
-		if err != nil {
-			return fmt.Errorf("run %q: %w; %w", statement, err, ErrIndexUnfinished)
-		}
-		m.ran = append(m.ran, statement)
-	}
-	return nil
+	return definition, nil
 }
 
 // untunedTables is a query for the leaf tables whose owner hasn't chosen when inserts trigger a vacuum.

@@ -54,7 +54,7 @@ type Options struct {
 	// Progress, if not nil, is called periodically during a long statement with the elapsed time.
 	Progress func(statement string, running time.Duration)
 	// OnNote, if not nil, is called with advice about a side effect of the statements, such as on backups, and with
-	// each part of schema.hcl that is not applied. It is called before the statements are committed.
+	// each part of schema.hcl that is not applied. It may be called before the statements are committed.
 	OnNote func(text string)
 
 	schema []byte // overrides schema.hcl in tests
@@ -66,8 +66,12 @@ type Options struct {
 //
 // Run uses a single transaction and returns the SQL statements it executed, with passwords redacted. It
 // returns none if the database is up to date. Concurrent migrations are safe: one runs while the others wait
-// for up to a minute. Indexes on a large table are built after the transaction, while inserts continue. If that
-// is interrupted, the next Run finishes them.
+// for up to a minute.
+//
+// Comments, vacuum settings and non-unique indexes on an existing prices table are optional, and follow the commit. A
+// large table is indexed while inserts continue. Where that is impossible, Run skips the index and tells o.OnNote how
+// to add it. If a build fails, Run returns the statements with ErrIndexUnfinished, and the next Run tries again. Other
+// optional work reports its failures to o.OnNote.
 //
 // With o.PlanOnly, Run changes nothing and takes no lock that blocks readers or writers. It reports the objects
 // that would block a conversion, but not the settings, which only the conversion finds.
@@ -111,7 +115,8 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 		return nil, err
 	}
 	defer func() { _ = tx.Rollback() }() // no-op after a commit
-	if err := prepare(ctx, tx, config.ConnConfig.RuntimeParams["search_path"]); err != nil {
+	searchPath := config.ConnConfig.RuntimeParams["search_path"]
+	if err := prepare(ctx, tx, searchPath, lockTimeout, 0); err != nil { // rewriting a large table is slow
 		return nil, err
 	}
 	m := migration{tx: tx, progress: o.Progress, onNote: o.OnNote}
@@ -149,42 +154,7 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if err := m.checkRepeatable(ctx, o.schema); err != nil {
 		return nil, err
 	}
-	return m.indexAndFinish(ctx, conn, o.PlanOnly)
-}
-
-// indexAndFinish adds the missing indexes, the vacuum settings that they need, and the comments. It ends the
-// transaction, and returns all statements.
-func (m *migration) indexAndFinish(ctx context.Context, conn *sql.Conn, planOnly bool) ([]string, error) {
-	if err := m.tuneVacuum(ctx); err != nil {
-		return nil, err
-	}
-	later, err := m.addIndexes(ctx, conn, m.indexes)
-	if err != nil {
-		return nil, explainDeniedIndex(err)
-	}
-	indexComments, err := m.addComments(ctx, len(later) > 0)
-	if err != nil {
-		return nil, err
-	}
-	later = append(later, indexComments...)
-	if planOnly || len(later) == 0 {
-		return append(m.ran, later...), grants.AddPasswordHint(m.finish(planOnly), m.ran...)
-	}
-	if err := m.keepSession(ctx); err != nil {
-		return nil, err
-	}
-	if err := m.finish(false); err != nil {
-		return nil, grants.AddPasswordHint(err, m.ran...)
-	}
-	err = m.buildConcurrently(ctx, conn, later)
-	return m.ran, explainDeniedIndex(err)
-}
-
-func explainDeniedIndex(err error) error {
-	if grants.Denied(err) {
-		return fmt.Errorf("%w; %s, with the CREATE privilege on their schema", err, ownerHint)
-	}
-	return err
+	return m.finish(ctx, conn, searchPath, o.PlanOnly)
 }
 
 // begin starts a transaction that holds the migration lock. It waits for the lock outside of any transaction, because
@@ -206,12 +176,12 @@ func begin(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
 		}
 	}
 	return nil, errors.New("acquire migration lock: gave up because another migration is running on this database; " +
-		"nothing was changed, try again later")
+		"try again later")
 }
 
 // prepare configures the transaction. searchPath comes from the URL and may be empty. It is set again here
-// because a connection pooler may drop startup parameters.
-func prepare(ctx context.Context, tx *sql.Tx, searchPath string) error {
+// because a connection pooler may drop startup parameters. A limit of 0 means none.
+func prepare(ctx context.Context, tx *sql.Tx, searchPath string, lockLimit, statementLimit time.Duration) error {
 	if searchPath != "" {
 		if _, err := tx.ExecContext(ctx, "SELECT set_config('search_path', $1, true)", searchPath); err != nil {
 			return fmt.Errorf("set search_path: %w", err)
@@ -224,8 +194,8 @@ func prepare(ctx context.Context, tx *sql.Tx, searchPath string) error {
 		"SET LOCAL extra_float_digits = 3",
 		"SET LOCAL client_encoding = UTF8",
 		"SET LOCAL standard_conforming_strings = on",
-		fmt.Sprintf("SET LOCAL lock_timeout = %d", lockTimeout.Milliseconds()),
-		"SET LOCAL statement_timeout = 0",                                                        // indexing a large table is slow
+		fmt.Sprintf("SET LOCAL lock_timeout = %d", lockLimit.Milliseconds()),
+		fmt.Sprintf("SET LOCAL statement_timeout = %d", statementLimit.Milliseconds()),
 		"SET LOCAL idle_in_transaction_session_timeout = 0",                                      // the test login as the node role can be slow
 		"SELECT set_config(name, '0', true) FROM pg_settings WHERE name = 'transaction_timeout'", // Postgres 17+
 		"SET LOCAL jit = off",                                                                    // compiling the catalog queries takes longer than running them

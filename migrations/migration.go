@@ -14,7 +14,7 @@ import (
 // lockNotAvailable is the SQLSTATE of a statement that exceeded lock_timeout.
 const lockNotAvailable = "55P03"
 
-// migration executes statements in one transaction and records them for display.
+// migration executes statements in a transaction and records them for display.
 type migration struct {
 	tx       *sql.Tx
 	dry      bool // only record the statements
@@ -25,7 +25,8 @@ type migration struct {
 	indexes     []index   // those that migrateSchema left to addIndexes
 	comments    []comment // those that migrateSchema left to addComments
 	addsColumns bool      // migrateSchema adds a column to an existing table
-	converted   bool      // a conversion has locked the table
+	partitions  bool      // the migration converts the table to partitions
+	committed   bool      // only optional work remains
 }
 
 // run executes and records a statement.
@@ -42,8 +43,11 @@ func (m *migration) execute(ctx context.Context, statement string) error {
 	stop := m.reportProgress(statement)
 	_, err := m.tx.ExecContext(ctx, statement)
 	stop()
+	if !m.committed {
+		err = explainLockTimeout(err)
+	}
 	if err != nil {
-		return fmt.Errorf("run %q: %w", statement, explainLockTimeout(err))
+		return fmt.Errorf("run %q: %w", statement, err)
 	}
 	m.ran = append(m.ran, statement)
 	return nil
@@ -85,18 +89,6 @@ func explainLockTimeout(err error) error {
 	}
 	return fmt.Errorf("%w; gave up because another session, such as a long query or pg_dump, is using the table; "+
 		"nothing was changed, try again later", err)
-}
-
-// finish commits the transaction, or rolls it back for a plan.
-func (m *migration) finish(planOnly bool) error {
-	end := m.tx.Commit
-	if planOnly {
-		end = m.tx.Rollback
-	}
-	if err := end(); err != nil {
-		return fmt.Errorf("end migration transaction: %w", err)
-	}
-	return nil
 }
 
 // firstProgressDelay is how long a statement runs before its first progress report. The delay doubles after

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -98,6 +99,10 @@ func (m *migration) partition(ctx context.Context, requested bool) error {
 	case t.partitionKey != "":
 		return fmt.Errorf("table prices is already partitioned by %s; run migrate without --partition", t.partitionKey)
 	}
+	if err := m.rejectChildTables(ctx); err != nil {
+		return err
+	}
+	m.partitions = true
 	m.noteDumps()
 	return m.convert(ctx, nil, func(definition, attached []string) conversion {
 		return conversion{
@@ -116,6 +121,40 @@ func (m *migration) partition(ctx context.Context, requested bool) error {
 			after: slices.Concat([]string{"DROP TABLE prices_unpartitioned"}, attached, []string{"ANALYZE prices"}),
 		}
 	})
+}
+
+// rejectChildTables fails if other tables hold rows of prices. convert would list them among the objects to drop.
+func (m *migration) rejectChildTables(ctx context.Context) error {
+	if is, err := m.isHypertable(ctx); err != nil {
+		return err
+	} else if is {
+		return errors.New("table prices is a TimescaleDB hypertable, which is already partitioned; run migrate without --partition")
+	}
+	children, err := m.queryStrings(ctx, "SELECT 'table ' || inhrelid::regclass FROM pg_inherits WHERE inhparent = 'prices'::regclass ORDER BY 1")
+	if err != nil {
+		return fmt.Errorf("find tables that inherit from prices: %w", err)
+	}
+	if len(children) > 0 {
+		return fmt.Errorf("table prices can't be partitioned, because these tables inherit from it and may hold its rows; "+
+			"nothing was changed, run migrate without --partition:\n  %s", strings.Join(children, "\n  "))
+	}
+	return nil
+}
+
+// isHypertable reports whether TimescaleDB manages the prices table.
+func (m *migration) isHypertable(ctx context.Context) (is bool, err error) {
+	const (
+		installed = "SELECT EXISTS (SELECT FROM pg_views WHERE (schemaname, viewname) = ('timescaledb_information', 'hypertables'))"
+		listed    = `SELECT EXISTS (SELECT FROM timescaledb_information.hypertables
+			WHERE (hypertable_schema, hypertable_name) = (current_schema(), 'prices'))`
+	)
+	if err = m.tx.QueryRowContext(ctx, installed).Scan(&is); is {
+		err = m.tx.QueryRowContext(ctx, listed).Scan(&is)
+	}
+	if err != nil {
+		return false, fmt.Errorf("look up hypertables: %w", err)
+	}
+	return is, nil
 }
 
 // automation returns the statements that create or update the function. With repair, they also provide the

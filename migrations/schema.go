@@ -125,7 +125,15 @@ func render(ctx context.Context, driver migrate.Driver, changes []schema.Change)
 	if len(changes) == 0 {
 		return nil, nil
 	}
+	names := map[*schema.Index]string{}
+	collectIndexNames(changes, names)
+	for i, name := range names {
+		i.Name = strings.ReplaceAll(name, `"`, `""`) // Atlas quotes a name without escaping it
+	}
 	plan, err := driver.PlanChanges(ctx, "gossip-price", changes)
+	for i, name := range names {
+		i.Name = name
+	}
 	if err != nil {
 		return nil, fmt.Errorf("generate SQL: %w", err)
 	}
@@ -134,4 +142,22 @@ func render(ctx context.Context, driver migrate.Driver, changes []schema.Change)
 		statements[i] = change.Cmd
 	}
 	return statements, nil
+}
+
+// collectIndexNames records the name of each index that the changes create or drop.
+func collectIndexNames(changes []schema.Change, names map[*schema.Index]string) {
+	for _, change := range changes {
+		switch change := change.(type) {
+		case *schema.AddTable:
+			for _, i := range change.T.Indexes {
+				names[i] = i.Name
+			}
+		case *schema.ModifyTable:
+			collectIndexNames(change.Changes, names)
+		case *schema.AddIndex:
+			names[change.I] = change.I.Name
+		case *schema.DropIndex:
+			names[change.I] = change.I.Name
+		}
+	}
 }

@@ -28,11 +28,15 @@ it as the database owner. If GP_NODEDATABASEURL is set, migrate also creates the
 role in that URL, or updates its password. SQLite needs no migration.
 
 A regular migration never drops or alters a column. Adding a column can lock a
-large table for a while, so review the SQL with --plan first. Indexes on a large
-table are built while inserts continue, unless the plan says otherwise. If that
-is interrupted, run migrate again. If an existing object or its comment
-differs from the schema, migrate warns and prints the SQL that changes it. It
-fails instead if the nodes rely on it, as with the primary key or a column type.
+large table for a while, so review the SQL with --plan first. If an existing
+object or its comment differs from the schema, migrate warns and prints the SQL
+that changes it. It fails instead if the nodes rely on it, as with the primary
+key or a column type.
+
+Non-unique indexes on prices are added after the other changes are committed,
+and a failure is only a warning. A large table is indexed while inserts
+continue. Where that is impossible, migrate skips the index and prints how to
+add it. If a build is interrupted, run migrate again.
 
 New tables store prices as signed (3192.43). Tables created by release 64e38eb
 store 18 decimals (3192.430000000000000000). --decimals converts between the two
