@@ -42,7 +42,7 @@ func TestCustomChainGetsOneCallAtATime(t *testing.T) {
 			}
 			w.wait(200 * time.Millisecond)
 		}
-		r.expectReady("after the first prices")
+		r.stayReady(time.Second)
 		if overlaps.Load() > 0 {
 			w.t.Errorf("overlapping calls = %d, want 0", overlaps.Load())
 		}

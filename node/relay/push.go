@@ -73,8 +73,8 @@ func (r *Relay) needsBlock(v *view, candidates []candidate) bool {
 }
 
 func (r *Relay) publishProgress() {
-	progress := r.sender.Progress()
-	r.update(func(s *status) { s.progress = progress })
+	progress, unminedErr := r.sender.Progress(), r.sender.CheckMined(r.deliveryTime())
+	r.update(func(s *status) { s.progress, s.unminedErr = progress, unminedErr })
 }
 
 // findCandidates picks a price for each pair that is due, and updates r.turns. Pairs with the oldest on-chain

@@ -28,7 +28,7 @@ type assessment struct {
 func (r *Relay) assessContract() assessment {
 	s := r.snapshot()
 	now := time.Now()
-	v := assessment{err: cmp.Or(s.readErr, s.pushErr)}
+	v := assessment{err: cmp.Or(s.readErr, s.pushErr, s.unminedErr)}
 	_, mismatch := errors.AsType[mismatchError](s.readErr)
 	switch {
 	case mismatch, s.seen == nil && s.readErr != nil:

@@ -147,3 +147,21 @@ func TestOneFaultyNodeCausesNoRejectedRounds(t *testing.T) {
 		})
 	}
 }
+
+// The contract matches the last valid price, but the rejected one has moved.
+func TestRelayThatRejectsPricesDoesNotClaimUpToDate(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.start()
+		r.offer(w.row("3000"))
+		r.offer(w.rowAt(time.Now(), "2000", "bce"))
+		w.wait(settle)
+		r.expectChain(health.Warning, "rounds were rejected")
+		if got := fmt.Sprint(r.checkChain(), r.log); strings.Contains(got, "up to date") {
+			w.t.Errorf("want no claim that the contract is up to date:\n%s", got)
+		}
+		w.deliver("2000", r)
+		r.expectReady("after a valid price")
+		r.expectChain(health.OK, upToDate)
+	})
+}

@@ -226,6 +226,7 @@ type status struct {
 	unreadSince time.Time // start of the current run of failed or unfinished reads; zero if none
 	readErr     error     // from the last read
 	pushErr     error     // from the last failed push; cleared when the RPC accepts a transaction
+	unminedErr  error     // set while the RPC accepts transactions that are never mined
 	progress    string    // state of the last transaction; empty if it succeeded
 	waitReason  string    // why the last poll sent nothing, if the reason was not an error
 	nodeErr     error     // why the last stream ended; cleared when a stream opens

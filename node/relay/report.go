@@ -56,6 +56,9 @@ func (r *Relay) checkNodes() health.Check {
 func (r *Relay) checkChain() health.Check {
 	check := health.Check{Name: "chain", State: health.OK, Detail: "the contract is up to date"}
 	v, rejections, silent := r.assessContract(), r.describeRejections(), r.silentPairs()
+	if rejections != "" { // the contract was only compared with the valid prices
+		check.Detail = "the contract may be out of date"
+	}
 	if halted := r.haltedPairs(); len(halted) > 0 {
 		check.Detail += " (halted: " + health.Named(halted, ", ") + ")"
 	}
@@ -65,7 +68,7 @@ func (r *Relay) checkChain() health.Check {
 		check.Meaning = "Consumers of the contract may get a stale or inaccurate price, or none at all."
 	case v.err != nil:
 		check.State, check.Meaning = health.Warning, "If this persists, the contract depends on other relays for updates."
-		check.Detail += ", but this relay's last attempt failed: " + v.err.Error()
+		check.Detail += "; this relay's last attempt failed: " + v.err.Error()
 	case rejections != "":
 		check.State, check.Meaning = health.Warning, "This relay can't push the rejected prices, so updates may be late."
 	case len(silent) > 0:
@@ -83,7 +86,7 @@ func (r *Relay) checkChain() health.Check {
 	if rejections != "" {
 		check.Detail += "; " + rejections
 		check.Remedy = "Run `gossip-price contract check` with the network's current roster, and give the relay " +
-			"that roster if it has one. If both are up to date, check the nodes in GP_RELAYNODES."
+			"that roster if it has one. If both are current, check the nodes in GP_RELAYNODES."
 	}
 	return check
 }
@@ -142,6 +145,7 @@ func (r *Relay) report() {
 	}
 	v := r.assessContract()
 	starting := v.err == nil && now.Sub(logged.started) <= r.snapshot().deliveryTime
+	recovered := !logged.ready || (logged.warned && v.err == nil)
 	switch {
 	case v.problem != "":
 		if logged.ready || !starting {
@@ -149,7 +153,7 @@ func (r *Relay) report() {
 		}
 		logged.ready = false
 	case r.streams.Load() == 0: // the followers log the reason
-	case !logged.ready, logged.warned && v.err == nil:
+	case recovered && r.describeRejections() == "":
 		r.Log.Info("contract is up to date")
 		logged.ready = true
 		logged.warned = false

@@ -273,7 +273,7 @@ func (r *Rules) apply(row consensus.Row, verifier *consensus.Verifier) (consensu
 	if r.Roster != nil {
 		row, err = verifyByTerm(row, r.Roster.At(row.RoundTime.Time), verifier)
 		if err != nil {
-			return row, fmt.Errorf("verify price against the roster in %s (is it up to date?): %w",
+			return row, fmt.Errorf("verify price against the roster in %s (is it current?): %w",
 				r.RosterPath, err)
 		}
 	}

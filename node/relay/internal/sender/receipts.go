@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"math/big"
 	"slices"
 	"sync"
@@ -134,9 +135,14 @@ func (s *Sender) recordReceipt(ctx context.Context, tx *types.Transaction, r *Re
 		return
 	}
 	reason := s.explainRevert(ctx, tx, r)
-	s.Log.Warn("transaction reverted", "tx", tx.Hash(), "block", r.BlockNumber,
+	lostRace := errors.Is(reason, contracts.Refusal("NothingNew")) // another relay was faster
+	level := slog.LevelWarn
+	if lostRace {
+		level = slog.LevelInfo
+	}
+	s.Log.Log(ctx, level, "transaction reverted", "tx", tx.Hash(), "block", r.BlockNumber,
 		"reason", reason.Error(), "gas", r.GasUsed, "coins", spending.Format(s.costOf(tx, r)))
-	if errors.Is(reason, contracts.Refusal("NothingNew")) { // another relay was faster
+	if lostRace {
 		return
 	}
 	if errors.Is(reason, errOutOfGas) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/big"
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -43,7 +44,8 @@ func (s *Sender) newCall(rows []consensus.Row) (ethereum.CallMsg, error) {
 // offer is a signed transaction and the bid that it makes.
 type offer struct {
 	*types.Transaction
-	bid bid
+	bid         bid
+	othersPrice *big.Int // per gas, at the time of the bid
 }
 
 // buildTransaction returns a signed transaction for rows, which must be sorted by pair. It fails if the
@@ -61,7 +63,7 @@ func (s *Sender) buildTransaction(ctx context.Context, rows []consensus.Row, m m
 		return offer{}, err
 	}
 	tx, err := s.sign(s.newTransaction(call, fees))
-	return offer{tx, fees}, err
+	return offer{tx, fees, m.othersPrice()}, err
 }
 
 // chooseGas returns the gas limit. The estimate doubles as a dry run, so the relay doesn't pay for prices
