@@ -34,6 +34,9 @@
 #        scripts/bench.sh relay [crash|bidding]
 #          Delay and cost of getting prices on chain: in a generated crash while gas spikes, and in a dozen scenarios
 #          with faulty providers and misleading fees.
+#        scripts/bench.sh relay fees DIR [COMMIT]
+#          Delay and cost of the relay's bids on the fee recordings in DIR, compared with COMMIT. The default is the
+#          last change of the bidding rule. docs/internals/benchmarks.md describes the recordings and what must improve.
 #        scripts/bench.sh input
 #          Parsing cost of each kind of input: at its typical size, at ten times that, and over its limit.
 #        scripts/bench.sh start [FLAG...]
@@ -59,6 +62,10 @@
 #         In the bidding scenarios, one relay pushes prices that move in every round, and a delay runs from the start
 #         of a round. They last 10 minutes with 20 pairs, or 20 to 75 minutes with two. All run on go-ethereum, with
 #         the block time and fees of the chain that they are named after.
+#         On recorded fees, a new sender starts a push at every block but the first and last 20, and polls once per
+#         block. A replacement needs 10% more, and an empty block includes nothing. The RPC's suggestion imitates
+#         Geth's, and is at least 0.001 gwei on Base and Optimism. A push that is unmined when the recording ends
+#         counts with its delay so far, and without a price.
 # idle    Four nodes and a bootstrap node run 10-minute rounds, and are measured after six minutes. The figure is
 #         anonymous memory, not RSS.
 # load    Every row is verified at the end. CPU and memory include the bootstrap node, and exclude Postgres. The two
@@ -159,6 +166,20 @@ measure_start() {
   costliest_modules "$tmp/cold.json"
 }
 
+# replay_fees runs the checkout's replay on a commit's bidding code, and then on its own: replay_fees DIRECTORY [COMMIT]
+replay_fees() {
+  local commit=${2:-726be9d8} # the last change of the bidding rule
+  local package=node/relay/internal/sender test='^TestBiddingMatchesOrBeatsBaseline$' baseline
+  baseline=$(scripts/checkout.sh "$commit")
+  tmp=$(mktemp -d -p /dev/shm) # every bid syncs the spending file
+  trap 'rm -rf "$tmp"' EXIT
+  printf '{"Replace": {"%s": "%s"}}' {"$baseline","$PWD"}/$package/replay_test.go >"$tmp/overlay.json"
+  export TEST_FEES=$1 TEST_FEES_SCRATCH=$tmp
+  say "comparing the checkout with $commit"
+  (cd "$baseline" && TEST_FEES_IS_BASELINE=1 measure "$test" -vet=off -overlay "$tmp/overlay.json" ./$package)
+  measure "$test" ./$package
+}
+
 case ${1:-} in
   cost) exec go run ./test/cost "${@:2}" ;;
   members)
@@ -210,7 +231,13 @@ case ${1:-} in
     measure "^TestPresetKeepsPricingThroughRecordings\$/${3:-}" ./test/crises | sed -u 's/^| Added/\n&/'
     ;;
   relay)
-    [[ ${2:-crash} =~ ^(crash|bidding)$ ]] || die "usage: scripts/bench.sh relay [crash|bidding]"
+    usage="usage: scripts/bench.sh relay [crash|bidding|fees DIR [COMMIT]]"
+    if [ "${2:-}" = fees ]; then
+      recordings=$(cd "$OLDPWD" && [ -n "${3:-}" ] && cd "$3" && pwd) || die "$usage"
+      replay_fees "$recordings" "${4:-}"
+      exit
+    fi
+    [[ ${2:-crash} =~ ^(crash|bidding)$ ]] || die "$usage"
     status=0
     [ "${2:-}" = bidding ] || measure '^TestCrashReachesConsumersInTime$' ./node/relay || status=1
     echo
