@@ -4,6 +4,7 @@
 #
 # It needs Go, Chromium, Node.js and Python 3.11. The package supports Node.js 20 and later, but these checks also
 # run on 18.18, so that Debian 12's version is enough. Set PYTHON to use an interpreter other than /usr/bin/python3.
+# The check with coincurve, which Debian doesn't package, also needs micromamba.
 #
 # As root on Debian, it installs missing dependencies.
 set -euo pipefail
@@ -211,6 +212,51 @@ check_python() {
   stop "$example"
 }
 
+# check_coincurve runs the verifier's tests with Python's optional library too.
+check_coincurve() {
+  if ! have micromamba; then
+    skipped "the Python client with coincurve, because micromamba is missing"
+    return
+  fi
+  say "Python: coincurve"
+  micromamba create --quiet --yes --prefix "$tmp/coincurve" --override-channels --channel conda-forge \
+    'python>=3.11' coincurve ecdsa pycryptodomex
+  cd "$ROOT/docs/examples/python"
+  timeout 300 "$tmp/coincurve/bin/python" -m unittest -k VerifierTest
+}
+
+# released_examples prints code blocks of a release's guide, with the devnet's URL: released_examples COMMIT TEXT...
+released_examples() {
+  local text guide=$tmp/guide-$1
+  trusted_git -C "$ROOT" show "$1:docs/guides/clients.md" | sed "s|http://127.0.0.1:9000|$TEST_URL|g" >"$guide"
+  for text in "${@:2}"; do block "$guide" "$text"; done
+}
+
+# check_released_programs compiles and runs programs for the released clients with the installed packages.
+check_released_programs() {
+  local python=$tmp/venv/bin/python start=('import { readFileSync }' 'import { GossipPriceError')
+  say "programs for the released clients"
+  cd "$tmp/price-demo"
+  cp "$ROOT/deploy/typescript/test/released-program.mts" "$ROOT/docs/examples/python/released_program.py" .
+  released_examples fab73d3 "${start[@]}" 'for await (const { roundTime' >released-fab73d3.mts
+  released_examples 6837c82 "${start[@]}" 'const time' 'for await (const update' >released-6837c82.mts
+  released_examples fab73d3 'from pathlib' >released_fab73d3.py
+  released_examples 6837c82 'from pathlib' 'from datetime' | sed '/update/d' >released_6837c82.py # without the first endless loop
+  "$ROOT/deploy/typescript/node_modules/.bin/tsc" --strict --module nodenext --target es2022 released-*.mts
+  # This passes only if the installed package has types.
+  "$PYTHON" -m mypy --strict --cache-dir /dev/null --python-executable "$python" released_*.py example.py more.py
+  node released-program.mjs
+  "$python" released_program.py
+  first_lines 4 node released-fab73d3.mjs
+  first_lines 3 "$python" released_fab73d3.py
+  start_example node released-6837c82.mjs
+  await_line '^BTC-USD [0-9.]+$'
+  stop "$example"
+  start_example "$python" released_6837c82.py
+  await_line '^BTC-USD [0-9.]+$'
+  stop "$example"
+}
+
 # check_switching stops the first node of the guide's example, which must then use the second.
 check_switching() {
   say "TypeScript: switching to another node"
@@ -223,6 +269,7 @@ check_switching() {
 
 main() {
   need curl curl
+  need openssl openssl
   need chromium chromium
   need_node
   need_python
@@ -232,6 +279,8 @@ main() {
   install_package
   check_typescript
   check_python
+  check_coincurve
+  check_released_programs
   check_switching
   say "passed in $SECONDS s"
 }

@@ -2,7 +2,7 @@
 // Run as a script, this file prints them as JSON for the tests of the Python example.
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { N, TypedDataEncoder, Wallet, concat, id, keccak256, parseUnits, toBeHex } from 'ethers'
+import { N, SigningKey, TypedDataEncoder, Wallet, concat, id, keccak256, parseUnits, recoverAddress, toBeHex } from 'ethers'
 
 export const vectors = JSON.parse(readFileSync(new URL('../../../consensus/testdata/vectors.json', import.meta.url), 'utf8'))
 export const { network } = vectors
@@ -46,6 +46,18 @@ const signature = (...parts) => editFirst({ signature: parts.join('') })
 const badChecksum = (address) => address.replace(/[A-F]/, (letter) => letter.toLowerCase())
 const range = (length) => [...Array(length).keys()]
 
+/** Adds an outsider's signature that recovers the point at infinity with one value of v, and a key with the other. */
+function nearInfinity(valid) {
+  const root = row.proof.reduce((hash, sibling) => keccak256(concat([hash, sibling].sort())), row.id)
+  const domain = { name: 'gossip-price', version: '2', salt: id(network) }
+  const digest = TypedDataEncoder.hash(domain, { Prices: [{ name: 'root', type: 'bytes32' }] }, { root })
+  const point = SigningKey.computePublicKey(digest, true) // with s = 1, recovery subtracts this point from itself
+  const [infinite, finite] = (point.startsWith('0x02') ? ['0x1b', '0x1c'] : ['0x1c', '0x1b'])
+    .map((v) => concat([`0x${point.slice(4)}`, toBeHex(1, 32), v]))
+  const entries = [...row.sign_data, { signer: recoverAddress(digest, finite), signature: valid ? finite : infinite }]
+  return edit({ sign_data: entries.sort((a, b) => (BigInt(a.signer) < BigInt(b.signer) ? -1 : 1)) })
+}
+
 const rows = {
   ok: {
     'vector': row,
@@ -56,6 +68,7 @@ const rows = {
     'smallest price': sign({ price: '0.000000000000000001' }),
     'longest proof': sign({ depth: 20 }),
     '31 signers': sign({ keys: range(31) }),
+    'point at infinity for the other v': nearInfinity(true),
     'at the maximum age': sign({ round: 60 }),
     'at the clock skew': sign({ round: -5 }),
   },
@@ -100,6 +113,7 @@ const rows = {
     'other v': signature(r, s, otherV),
     'v of 0 or 1': signature(r, s, v === '1b' ? '00' : '01'),
     'compact signature': signature(r, toBeHex(BigInt(`0x${s}`) + (v === '1c' ? 1n << 255n : 0n), 32).slice(2)),
+    'point at infinity': nearInfinity(false),
     'zero r': signature(toBeHex(0, 32), s, v),
     'r not on the curve': signature(toBeHex(5, 32), s, v),
     "another signer's signature": editFirst({ signature: second.signature }),

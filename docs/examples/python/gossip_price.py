@@ -3,6 +3,7 @@
 Requires Python 3.11 or later:
 
     pip install ecdsa pycryptodomex    # on Debian: apt-get install python3-ecdsa python3-pycryptodome
+    pip install coincurve              # optional; verifies signatures much faster
 
 As a script:
 
@@ -17,18 +18,23 @@ All durations are in seconds.
 """
 
 import argparse
+import base64
 import copy
 import http.client
+import importlib
 import io
+import ipaddress
 import json
 import math
 import queue
 import random
 import re
 import socket
+import ssl
 import sys
 import threading
 import time
+import urllib.request
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
@@ -37,10 +43,15 @@ from decimal import Decimal
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, Literal, TypeGuard, cast, overload
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote, unquote, urlsplit
 
 import ecdsa  # type: ignore[import]
 from Cryptodome.Hash import keccak
+
+try:
+    _coincurve: Any = importlib.import_module("coincurve")  # this form type-checks whether or not it is installed
+except ImportError:
+    _coincurve = None
 
 MAX_BYTES = 64 * 1024  # of a response, event or row; real ones are under 8 KiB
 MAX_SIGNERS = 31
@@ -56,6 +67,7 @@ SIGNING_RETRY = 0.5
 POLL_INTERVAL = 0.25  # how often a stream checks whether a price has expired, or it was closed
 DIAGNOSIS_TIMEOUT = 2.0  # short, because the caller may be holding an expired price
 RESERVED_HEADER = r"(?i)accept-encoding|connection|content-length|expect|host|keep-alive|last-event-id|transfer-encoding|upgrade"
+LOCAL_NETWORKS = "127.0.0.0/8", "::1", "0.0.0.0", "::"  # a proxy would take these for its own machine
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 FOREVER = datetime.max.replace(tzinfo=UTC)
 # Ends the message of an error that a halt explains.
@@ -202,6 +214,7 @@ class Client:
     """Reads prices from the node or mirror at url, and verifies every price that it returns.
 
     headers are sent with every request, such as Authorization for a proxy. Only stream retries failed requests.
+    It honors the variables http_proxy, https_proxy and no_proxy, but always connects directly to a loopback address.
     """
 
     def __init__(self, url: str, verifier: Verifier, *, timeout: float = 10, headers: Mapping[str, str] | None = None) -> None:
@@ -210,7 +223,7 @@ class Client:
             "set the URL to the node's base URL without credentials or a query, such as http://127.0.0.1:9000",
         )
         _require(0 < timeout < 1e6, "set timeout to a positive number below 1,000,000")
-        self._node = _Endpoint(url.rstrip("/"), timeout, _parse_headers({} if headers is None else headers))
+        self._node = _Endpoint(url.rstrip("/"), timeout, _parse_headers({} if headers is None else headers), _find_proxy(url))
         self._verifier = verifier
 
     def latest(self, pair: str, *, max_age: float) -> VerifiedPrice:
@@ -887,10 +900,24 @@ def _recover(digest: bytes, signature: str) -> bytes | None:
     if not (0 < r < order and 0 < s <= order // 2):
         return None
     try:
-        keys = ecdsa.VerifyingKey.from_public_key_recovery_with_digest(raw[:64], digest, ecdsa.SECP256k1)
-    except Exception:  # ecdsa's errors for invalid points have no common base class
+        recovery_id = raw[64] - 27
+        if _coincurve:
+            key = _coincurve.PublicKey.from_signature_and_message(raw[:64] + bytes([recovery_id]), digest, hasher=None)
+            return _keccak(key.format(compressed=False)[1:])[12:]
+        return _keccak(_recover_key(digest, r, s, recovery_id))[12:]
+    except Exception:  # the errors for invalid points have no common base class
         return None
-    return _keccak(keys[raw[64] - 27].to_string())[12:]  # the keys are in order of recovery ID
+
+
+def _recover_key(digest: bytes, r: int, s: int, recovery_id: int) -> bytes:
+    """Return a signature's public key. ecdsa's own function would fail if the other recovery ID has no valid key."""
+    curve = ecdsa.SECP256k1
+    nonce_point = ecdsa.VerifyingKey.from_string(bytes([2 + recovery_id]) + r.to_bytes(32, "big"), curve).pubkey.point
+    inverse = pow(r, -1, curve.order)
+    point = nonce_point * (s * inverse % curve.order) + curve.generator * (-int.from_bytes(digest, "big") * inverse % curve.order)
+    if point == ecdsa.ellipticcurve.INFINITY:
+        raise ValueError("the key is the point at infinity")
+    return bytes(point.to_bytes())
 
 
 class _TimedSocket(io.RawIOBase):
@@ -915,6 +942,68 @@ class _TimedSocket(io.RawIOBase):
         raise TimeoutError("timed out")
 
 
+def _response(connection: http.client.HTTPConnection, timeout: Callable[[], float]) -> http.client.HTTPResponse:
+    """Read the status and headers of a connection's response."""
+    response = http.client.HTTPResponse(cast(socket.socket, _TimedSocket(connection.sock, timeout)))
+    response.begin()
+    return response
+
+
+class _Proxy:
+    """The forward proxy that an environment variable names."""
+
+    def __init__(self, variable: str, value: str) -> None:
+        try:
+            url = urlsplit(value if "://" in value else f"http://{value}")
+            if url.scheme != "http" or not url.hostname:
+                raise ValueError("not an HTTP proxy")
+            self.address = url.hostname, url.port or 80
+        except ValueError:  # its text can quote the password
+            fix = "write http://[USER:PASSWORD@]HOST:PORT, or add the node to no_proxy"
+            raise GossipPriceError("usage", f"{variable} is not the URL of an HTTP proxy: {fix}") from None
+        self.variable = variable
+        self.password = unquote(url.password or "")
+        self.headers: dict[str, str] = {}
+        if url.username is not None:
+            token = base64.b64encode(f"{unquote(url.username)}:{self.password}".encode()).decode()
+            self.headers["Proxy-Authorization"] = f"Basic {token}"
+
+    def connect(self, timeout: Callable[[], float]) -> http.client.HTTPConnection:
+        return http.client.HTTPConnection(*self.address, timeout=max(timeout(), 0.001))
+
+    def tunnel(self, host: str, port: int, timeout: Callable[[], float]) -> ssl.SSLSocket:
+        """Open a TLS connection to a host. http.client's own tunnel has no overall time limit, and quotes the response."""
+        target = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+        with closing(self.connect(timeout)) as connection:
+            connection.request("CONNECT", target, headers={"Host": target, **self.headers})
+            with _response(connection, timeout) as response:
+                if response.status != 200:
+                    raise self.rejection(target, response.status)
+            connection.sock.settimeout(max(timeout(), 0.001))
+            return ssl.create_default_context().wrap_socket(connection.sock, server_hostname=host)
+
+    def rejection(self, target: str, status: int) -> GossipPriceError:
+        fix = f"check {self.variable} and its credentials, or add the node to no_proxy"
+        return GossipPriceError("http", f"the proxy returned {status} for {target}: {fix}", status)
+
+
+def _find_proxy(node_url: str) -> _Proxy | None:
+    """Return the environment's proxy for a node, unless the node is on this machine or in no_proxy."""
+    try:
+        url = urlsplit(node_url)
+    except ValueError:  # the first request reports it
+        return None
+    host = url.hostname or ""
+    proxies = cast(Any, urllib.request).getproxies_environment()  # older versions of mypy don't know this function
+    if url.scheme not in proxies or _matches(host, r"(.*\.)?localhost\.?") or urllib.request.proxy_bypass(url.netloc):
+        return None
+    for network in *LOCAL_NETWORKS, *proxies.get("no", "").split(","):
+        with suppress(ValueError):  # either one may be a name
+            if ipaddress.ip_address(host) in ipaddress.ip_network(network.strip(), strict=False):
+                return None
+    return _Proxy(f"{url.scheme}_proxy", proxies[url.scheme])
+
+
 @dataclass(frozen=True)
 class _Endpoint:
     """Sends requests to a node. It never follows a redirect, which would send the headers to another server."""
@@ -922,6 +1011,7 @@ class _Endpoint:
     url: str
     timeout: float
     headers: dict[str, str] = field(repr=False)
+    proxy: _Proxy | None
 
     def get_json(self, path: str, max_bytes: int = MAX_BYTES) -> dict[str, object]:
         deadline = time.monotonic() + self.timeout
@@ -930,14 +1020,13 @@ class _Endpoint:
 
     def get(self, path: str, timeout: Callable[[], float]) -> Generator[bytes, None, None]:
         """Yield a response body in chunks. timeout returns the time allowed for the next wait."""
-        url = self.url + path
+        url = self.url + path + (f" through {self.proxy.variable}" if self.proxy else "")  # for errors
         try:
-            base = urlsplit(self.url)
-            connect = http.client.HTTPSConnection if base.scheme == "https" else http.client.HTTPConnection
-            with closing(connect(base.netloc, timeout=max(timeout(), 0.001))) as connection:
-                connection.request("GET", base.path + path, headers={"User-Agent": "gossip-price-python", **self.headers})
-                with http.client.HTTPResponse(cast(socket.socket, _TimedSocket(connection.sock, timeout))) as response:
-                    response.begin()
+            connection, prefix, proxy_headers = self._connect(timeout)
+            with closing(connection):
+                headers = {"User-Agent": "gossip-price-python", **proxy_headers, **self.headers}
+                connection.request("GET", prefix + path, headers=headers)
+                with _response(connection, timeout) as response:
                     chunks = iter(lambda: response.read1(MAX_BYTES), b"")
                     if response.status != 200:
                         raise self._status_error(url, response, chunks)
@@ -950,8 +1039,21 @@ class _Endpoint:
             message = f"the request to {url} failed ({reason:.200}): check the URL and the node"
             raise GossipPriceError("connection", message) from cause
 
+    def _connect(self, timeout: Callable[[], float]) -> tuple[http.client.HTTPConnection, str, dict[str, str]]:
+        """Return a connection, with the path prefix and the extra headers that a request on it needs."""
+        base = urlsplit(self.url)
+        if self.proxy and base.scheme == "http":
+            return self.proxy.connect(timeout), self.url, self.proxy.headers
+        connect = http.client.HTTPSConnection if base.scheme == "https" else http.client.HTTPConnection
+        connection = connect(base.netloc, timeout=max(timeout(), 0.001))
+        if self.proxy:
+            connection.sock = self.proxy.tunnel(connection.host, connection.port, timeout)
+        return connection, base.path, {}
+
     def _status_error(self, url: str, response: http.client.HTTPResponse, chunks: Iterable[bytes]) -> GossipPriceError:
         status = response.status
+        if status == 407 and self.proxy:
+            return self.proxy.rejection(self.url, status)
         if status in (401, 403):  # omit the response, which could quote a decoded password
             return GossipPriceError("http", f"{url} returned {status}: check the credentials in headers", status)
         problem: dict[str, object] = {}
@@ -966,7 +1068,10 @@ class _Endpoint:
 
     def _redact(self, text: str) -> str:
         """Remove header values that a server may have echoed. It goes by word, to catch a token without its "Bearer"."""
-        for word in sorted(" ".join(self.headers.values()).split(), key=len, reverse=True):
+        secrets = list(self.headers.values())
+        if self.proxy:
+            secrets += [self.proxy.password, *self.proxy.headers.values()]
+        for word in sorted(" ".join(secrets).split(), key=len, reverse=True):
             text = text.replace(word, "***")
         return text
 

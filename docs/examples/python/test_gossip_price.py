@@ -3,11 +3,15 @@
 The cases come from deploy/typescript/test/cases.js, so both clients are held to the same results as the Go verifier.
 """
 
+import importlib.util
 import json
 import os
 import pickle
+import socket
+import ssl
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import traceback
@@ -66,6 +70,13 @@ class VerifierTest(OfflineTest):
         for row in VECTORS["rows"]:
             Verifier(NETWORK, ROSTER).verify(row, row["pair"], max_age=60)
         self.assertEqual(gossip_price._recover.cache_info().misses, len(VECTORS["rows"][0]["sign_data"]))
+
+    @unittest.skipUnless(importlib.util.find_spec("coincurve"), "coincurve isn't installed")
+    def test_either_library_alone_gives_the_same_results(self):
+        for other in "ecdsa.VerifyingKey", "gossip_price._coincurve":
+            with self.subTest(without=other), mock.patch(other, None):
+                gossip_price._recover.cache_clear()
+                self.test_rows_and_rosters()
 
     def test_relabeled_row(self):
         self.assertFails("malformed", Verifier("other", ROSTER).verify, {**ROUNDS[0], "network": "other"}, "ETH-USD", max_age=60)
@@ -479,6 +490,91 @@ class RequestTest(MockNodeTest):
             ("Host", lambda: self.serve(headers={"Host": "hunter2"})),
         ]:
             self.assertRegex(str(self.assertFails("usage", call)), f"^(?!.*hunter).*{name}")
+
+
+class ProxyTest(OfflineTest):
+    """One mock server plays both the proxy and the node. Every connection goes to it, whatever its address."""
+
+    PROXY, TOKEN = "http://app:hunter%402@proxy.test:3128", "Basic YXBwOmh1bnRlckAy"
+    PATH = "/v1/prices/latest?pair=ETH-USD"
+
+    @classmethod
+    def setUpClass(cls):
+        directory = cls.enterClassContext(tempfile.TemporaryDirectory())
+        cls.certificate, key = f"{directory}/cert.pem", f"{directory}/key.pem"
+        command = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=node.test -addext subjectAltName=DNS:node.test"
+        subprocess.run([*command.split(), "-out", cls.certificate, "-keyout", key], check=True, capture_output=True, timeout=30)
+        cls.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        cls.tls.load_cert_chain(cls.certificate, key)
+
+    def fetch(self, url, response=None, timeout=10, **variables):
+        """Fetch a price, and return the hosts that the client connected to."""
+        requests = self.requests = []
+        hosts, tls = [], self.tls
+
+        class Handler(BaseHTTPRequestHandler):
+            def do_GET(self):
+                requests.append((self.path, self.headers["Proxy-Authorization"], self.headers["Authorization"]))
+                is_tunnel = self.command == "CONNECT" and not response
+                text, then = reply() if is_tunnel else response or latest(ROUNDS[0])
+                with suppress(OSError):
+                    self.wfile.write(text.encode())
+                    while then:
+                        time.sleep(0.02)
+                        self.wfile.write(then.encode())
+                    if is_tunnel:
+                        with tls.wrap_socket(self.connection, server_side=True) as inner:
+                            Handler(inner, self.client_address, self.server)
+
+            do_CONNECT = do_GET
+
+        def connect(address, *args, create=socket.create_connection):
+            hosts.append(address[0])
+            return create(server.server_address, *args)
+
+        server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        self.addCleanup(server.shutdown)
+        with mock.patch.dict(os.environ, variables, clear=True, SSL_CERT_FILE=self.certificate):
+            with mock.patch("socket.create_connection", connect):
+                client = Client(url, Verifier(NETWORK, ROSTER), timeout=timeout, headers={"Authorization": "key"})
+                client.latest("ETH-USD", max_age=60)
+        return hosts
+
+    def test_http_goes_through_the_proxy(self):
+        self.assertEqual(self.fetch("http://node.test:9000", http_proxy=self.PROXY), ["proxy.test"])
+        self.assertEqual(self.requests, [("http://node.test:9000" + self.PATH, self.TOKEN, "key")])
+        self.assertEqual(self.fetch("http://10.0.0.1", HTTP_PROXY="proxy.test:3128", no_proxy="10.1.0.0/16"), ["proxy.test"])
+
+    def test_https_is_tunneled_and_each_server_sees_only_its_own_credentials(self):
+        self.assertEqual(self.fetch("https://node.test", HTTPS_PROXY=self.PROXY), ["proxy.test"])
+        self.assertEqual(self.requests, [("node.test:443", self.TOKEN, None), (self.PATH, None, "key")])
+        error = self.assertFails("connection", self.fetch, "https://other.test", HTTPS_PROXY=self.PROXY)
+        self.assertIn("CERTIFICATE", str(error))
+
+    def test_local_and_exempt_nodes_are_reached_directly(self):
+        for host in "127.0.0.2", "localhost", "[::1]", "0.0.0.0", "a.corp.test", "10.1.2.3", "[fd00::1]":
+            hosts = self.fetch(f"http://{host}:9000", http_proxy="socks5://unusable", NO_PROXY=".corp.test, 10.0.0.0/8,fd00::1")
+            self.assertEqual((hosts, self.requests), ([host.strip("[]")], [(self.PATH, None, "key")]))
+        self.assertEqual(self.fetch("http://node.test", https_proxy=self.PROXY), ["node.test"])
+        self.assertEqual(self.fetch("http://node.test", http_proxy=self.PROXY, no_proxy="*"), ["node.test"])
+
+    def test_failures_are_bounded_and_reveal_no_password(self):
+        for code, proxy, response in [
+            ("usage", "socks5://app:hunter2@proxy.test", None),
+            ("usage", "http://app:hunter2/@proxy.test", None),
+            ("http", self.PROXY, ("HTTP/1.0 407 hunter\r\n\r\n", None)),
+            ("http", self.PROXY, (f"HTTP/1.0 502 {self.TOKEN} hunter@2\r\n\r\n", None)),
+            ("http", self.PROXY, ("HTTP/1.0 307 Moved\r\nLocation: /elsewhere\r\n\r\n", None)),
+            ("connection", self.PROXY, ("HTTP/1.0 200 OK\r\nServer: ", "x")),
+        ]:
+            for url in "http://node.test", "https://node.test":
+                with self.subTest(url, response=response):
+                    timeout = 0.3 if code == "connection" else 10
+                    error = self.assertFails(code, self.fetch, url, response, timeout, http_proxy=proxy, https_proxy=proxy)
+                    self.assertNotRegex("".join(traceback.format_exception(error)), "hunter|YXBw")
+                    self.assertIn("_proxy", str(error))
+                    self.assertLessEqual(len(self.requests), 1)
 
 
 @unittest.skipUnless("TEST_URL" in os.environ, "run scripts/clients.sh")
