@@ -257,6 +257,15 @@ check_released_programs() {
   stop "$example"
 }
 
+check_go() {
+  say "Go: the guide"
+  go build -C "$ROOT" -o "$tmp/follow" ./docs/examples/go # stopping 'go run' would leave its child running
+  local_block docs/guides/clients.md 'go run' | sed "s|^go run ./docs/examples/go|exec $tmp/follow|" >"$tmp/go.sh"
+  start_example bash "$tmp/go.sh"
+  await_line '^ETH-USD [0-9.]+, observed'
+  stop "$example"
+}
+
 # check_switching stops the first node of the guide's example, which must then use the second.
 check_switching() {
   say "TypeScript: switching to another node"
@@ -281,6 +290,7 @@ main() {
   check_python
   check_coincurve
   check_released_programs
+  check_go
   check_switching
   say "passed in $SECONDS s"
 }

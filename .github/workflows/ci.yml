@@ -40,7 +40,7 @@ jobs:
           path: /cache
           key: go-${{ matrix.step }}-${{ hashFiles('go.sum', 'scripts/tools/*.sum', 'scripts/release-toolchain.txt', '.github/workflows/ci.yml') }}
           restore-keys: go-${{ matrix.step }}-
-      - if: matrix.step == 'release' || matrix.step == 'postgres13' # for the C toolchain, and for Postgres
+      - if: matrix.step == 'release' || matrix.step == 'postgres13' || matrix.step == 'clients' # for the C toolchain, Postgres and coincurve
         uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: {micromamba-version: 2.9.0-0, init-shell: none, generate-run-shell: false}
       - if: matrix.step == 'release' # keeps the toolchain and the compiled musl between runs
