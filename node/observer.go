@@ -27,6 +27,8 @@ type observer struct {
 	syncer        *syncer
 	announcer     *announcer
 
+	// firstRound is the round in which the node started.
+	firstRound consensus.Round
 	// untested lists the pairs for which the sources have given no usable response since the node started.
 	// Readiness depends on them, so they are tested even if they are signed, until a new round fetches all pairs.
 	untested []price.Pair
@@ -62,6 +64,7 @@ func newObserver(self identity, m memory, l *link, source Source, s *syncer, a *
 
 // Run makes an observation in each attempt until ctx is canceled.
 func (o *observer) Run(ctx context.Context) {
+	o.firstRound = o.currentAttempt().Round
 	o.waitForPeers(ctx)
 	justStarted := true
 	for ctx.Err() == nil {
@@ -141,6 +144,7 @@ func (o *observer) observe(
 		return nil
 	}
 	order := newFetchOrder(attempt, open, without(o.untested, open))
+	order.isFirstRound = attempt.Round == o.firstRound // after a restart, quiet and halted pairs look open too
 	o.gauge.AddSince(began)
 
 	fetch := fetchPrices(ctx, o.source, order, deadline)

@@ -43,8 +43,8 @@ func fetchPrices(ctx context.Context, from Source, order fetchOrder, deadline ti
 	found := func(q price.Quote) { responses = append(responses, q) }
 	var old []price.Pair
 	var err error
-	if market, isMarket := from.(*source.Market); isMarket && len(order.tested) > 0 {
-		old, err = market.FetchAndTest(fetching, requested, order.tested, found)
+	if market, isMarket := from.(*source.Market); isMarket && (order.isFirstRound || len(order.tested) > 0) {
+		old, err = market.FetchAtStartup(fetching, requested, order.tested, found)
 		slices.Sort(old)
 	} else {
 		err = from.Fetch(fetching, requested, found)
@@ -79,6 +79,8 @@ type fetchOrder struct {
 	pairs   []price.Pair // ascending
 	tested  []price.Pair // those that are only tested, ascending
 	indexes []int        // indexes into pairs, in request order
+
+	isFirstRound bool // the node started in this round
 }
 
 func newFetchOrder(attempt consensus.Attempt, needed, tested []price.Pair) fetchOrder {

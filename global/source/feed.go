@@ -40,9 +40,7 @@ type listing struct {
 	pricedAt  time.Time // when the last price arrived, or else when the node started; max_halt counts from then
 	priceTime time.Time // that price's own time, from which max_age counts
 	reusable  reusable
-
-	isOnlyTested bool         // no round may use reusable
-	atAnyAge     sourceResult // the latest response's result without max_age
+	atAnyAge  sourceResult // the latest response's result without max_age
 }
 
 type listingKey struct {

@@ -65,6 +65,8 @@ type Market struct {
 	// The feeds that have been fetched so far. They are bounded by the node's pairs.
 	feeds map[price.Pair]*feed
 	legs  map[[2]string]*feed // by the currencies to convert from and to
+
+	startupRound time.Time // the start of the round of FetchAtStartup, until its responses are discarded
 }
 
 // source is an exchange or a custom source.
@@ -159,7 +161,7 @@ func (m *Market) feedsOf(pairs []price.Pair) []*feed {
 
 // fetchFeeds fetches the wanted feeds. Those that a round doesn't need are only tested (startup.go).
 func (m *Market) fetchFeeds(ctx context.Context, wanted, needed []*feed) *fetch {
-	endTest(needed)
+	m.forgetStartup()
 	f := m.collect(ctx, wanted)
 	for _, fd := range withLegs(needed) {
 		fd.objectors = objectorsAfter(f.quote(fd), fd.objectors, m.MaxDeviation)

@@ -11,12 +11,12 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// FetchAndTest is like Fetch, but only tests those of the pairs that are also in tested. A test shows whether the node
-// can get a price, and leaves no response or objection behind for a later Fetch. A source's rate limit still applies
-// to both.
+// FetchAtStartup is Fetch for the round in which a node starts. No later round reuses its responses, although a
+// source's rate limit still applies. Those of the pairs that are also in tested are fetched only to show that the node
+// can get a price, so they leave no objection behind either.
 //
 // old lists the tested pairs that have no price only because a well-formed response is older than max_age.
-func (m *Market) FetchAndTest(
+func (m *Market) FetchAtStartup(
 	ctx context.Context, pairs, tested []price.Pair, found func(price.Quote),
 ) (old []price.Pair, _ error) {
 	wanted := m.feedsOf(pairs)
@@ -28,31 +28,21 @@ func (m *Market) FetchAndTest(
 			needed = append(needed, fd)
 		}
 	}
-	beginTest(onlyTested)
 	f := m.fetchFeeds(ctx, wanted, needed)
+	m.startupRound = floor(f.planned, m.Interval)
 	return f.oldPairs(onlyTested), f.report(found)
 }
 
-// beginTest marks the listings whose responses only another test may reuse. That keeps a test that fails from
-// polling a metered source.
-func beginTest(tested []*feed) {
-	for _, fd := range tested {
-		for r := range fd.allRoutes {
-			if hasNoResponse := r.listing.reusable.until.IsZero(); hasNoResponse {
-				r.listing.isOnlyTested = true
-			}
-		}
-	}
-}
-
-// endTest discards what tests have kept for the listings that a round needs. Nodes restart at different times, so
+// forgetStartup discards the responses of the startup round once it has ended. Nodes restart at different times, so
 // they would otherwise reuse different prices until the next refresh.
-func endTest(needed []*feed) {
-	for _, fd := range needed {
-		for r := range fd.allRoutes {
-			if r.listing.isOnlyTested {
-				r.listing.isOnlyTested, r.listing.reusable = false, reusable{}
-			}
+func (m *Market) forgetStartup() {
+	if m.startupRound.IsZero() || m.startupRound.Equal(floor(m.Now(), m.Interval)) {
+		return
+	}
+	m.startupRound = time.Time{}
+	for _, s := range m.sources {
+		for _, l := range s.listings {
+			l.reusable = reusable{}
 		}
 	}
 }

@@ -14,15 +14,15 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-// test tests ACME-USD while it fetches the needed pairs, and reports whether its response is merely old.
-func (w *testMarket) test(t *testing.T, needed ...price.Pair) (isOld bool) {
+// test tests ACME-USD, and reports whether its response is merely old.
+func (w *testMarket) test(t *testing.T) (isOld bool) {
 	t.Helper()
 	tested := []price.Pair{"ACME-USD"}
-	old, _ := w.FetchAndTest(t.Context(), slices.Concat(tested, needed), tested, func(price.Quote) {})
+	old, _ := w.FetchAtStartup(t.Context(), tested, tested, func(price.Quote) {})
 	return slices.Equal(old, tested)
 }
 
-func TestRoundNeverReusesResponseOfTest(t *testing.T) {
+func TestNextRoundNeverReusesResponseOfTest(t *testing.T) {
 	t.Parallel()
 	for _, response := range []any{`{"p": 7, "h": false}`, `{"h": true}`, `{}`, http.StatusServiceUnavailable} {
 		synctest.Test(t, func(t *testing.T) {
@@ -35,6 +35,7 @@ func TestRoundNeverReusesResponseOfTest(t *testing.T) {
 				}
 				fmt.Fprint(w, response)
 			})
+			w.Interval = 10 * time.Minute
 			for range 20 {
 				w.test(t)
 				global.Wait(t.Context(), 30*time.Second)
@@ -45,28 +46,12 @@ func TestRoundNeverReusesResponseOfTest(t *testing.T) {
 			body.Store(new(any(`{"p": 8, "h": false}`)))
 			w.expect(t, "ACME-USD", "8")
 
-			// A test doesn't cost a round its own response either.
+			// That response is reused as usual.
 			body.Store(new(any(`{"p": 9, "h": false}`)))
-			w.test(t)
+			global.Wait(t.Context(), w.Interval)
 			w.expect(t, "ACME-USD", "8")
 		})
 	}
-}
-
-func TestNeededPairIsReusedBesideTestedOne(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var nav atomic.Int64
-		nav.Store(7)
-		c := withFeeds(t, source.Config{}, `
-sources: {fund: {url: "http://api.test/{base}", price: $, refresh: 1h}}
-pairs: {ACME-USD: {sources: [fund]}, BETA-USD: {sources: [fund]}}`)
-		w := newTestMarket(t, c, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, nav.Load()) })
-		w.test(t, "BETA-USD")
-		nav.Store(8)
-		w.expect(t, "ACME-USD", "8")
-		w.expect(t, "BETA-USD", "7")
-	})
 }
 
 func TestObjectionDuringTestIsNotRemembered(t *testing.T) {

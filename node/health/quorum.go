@@ -272,14 +272,11 @@ func checkPrice(s *Snapshot) result {
 			"A member is ready only once it has shown that it can get prices.", "Wait a few seconds.")
 	case source.Fetched.IsZero():
 		return ok("waiting for the first fetch")
+	case len(source.Old) > 0:
+		return warnAboutOldPrices(source, overruled)
 	case len(source.Missing) == 0 && len(overruled) > 0:
 		return warning("no price for %s: this node's sources report a halt, but other members still price it",
 			Named(overruled, ", ")).withRemedy("If that persists, compare halt_if in GP_FEEDS with the source's response.")
-	case len(source.Missing) == 0 && len(source.Old) > 0:
-		return warning("the price of %s is older than max_age, but this round is already signed", Named(source.Old, ", ")).
-			withAdvice("This node will miss the next round, unless its source publishes a new price.",
-				"This is expected after a restart if the source publishes once per round. "+
-					"Otherwise check the source's time and max_age in GP_FEEDS before you restart another node.")
 	case len(source.Missing) == 0 && len(halted) > 0:
 		return ok("%s fetched; halted: %s", global.Plural(fetched, "price"), Named(halted, ", "))
 	case len(source.Missing) == 0:
@@ -292,6 +289,22 @@ func checkPrice(s *Snapshot) result {
 	}
 	others := global.Plural(fetched, "other price")
 	return warning("no price for %s: %s (%s fetched)", missing, cause, others).withRemedy(remedy)
+}
+
+// warnAboutOldPrices also names the other pairs without a price, because an operator may be about to restart the next
+// node.
+func warnAboutOldPrices(source *Source, overruled []price.Pair) result {
+	detail := fmt.Sprintf("the price of %s is older than max_age, but this round is already signed", Named(source.Old, ", "))
+	if len(overruled) > 0 {
+		detail += "; only this node's sources report a halt for " + Named(overruled, ", ")
+	}
+	if len(source.Missing) > 0 {
+		cause, _ := explainMissing(source)
+		detail += fmt.Sprintf("; no price for %s: %s", Named(source.Missing, ", "), cause)
+	}
+	return warning("%s", detail).withAdvice("This node will miss the next round, unless its source publishes a new price.",
+		"An old price is expected after a restart if the source publishes once per round. "+
+			"Otherwise check the source's time and max_age in GP_FEEDS before you restart another node.")
 }
 
 // explainMissing returns why the first missing pair has no price, and the remedy if there is a specific one.

@@ -3,6 +3,11 @@ package faults_test
 import (
 	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -149,6 +154,12 @@ func TestOldResponsePassesOnlyInSignedRound(t *testing.T) { //nolint:paralleltes
 			t.Errorf("got %d requests, want one for each of the 2 pairs", got)
 		}
 
+		api.set("ETH", "down", member.Number)
+		member.Stop()
+		member.Start()
+		simulation.Pass(time.Minute)
+		wantCheck(n, member, "price", health.Warning, "ACME-USD is older than max_age", "no price for ETH-USD")
+
 		n.NextRound()
 		simulation.Pass(time.Minute)
 		wantCheck(n, member, "price", health.Failing, "stale")
@@ -162,4 +173,50 @@ func TestOldResponsePassesOnlyInSignedRound(t *testing.T) { //nolint:paralleltes
 		simulation.Pass(time.Minute)
 		wantCheck(n, member, "price", health.OK, "2 prices")
 	}, useDefaultRounds)
+}
+
+// In a quiet round, a restarted node doesn't know that the others need no price from it.
+func TestRestartsAroundAMoveDoNotSplitReusedPrices(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
+	path := filepath.Join(t.TempDir(), "feeds.yaml")
+	if err := os.WriteFile(path, []byte(`sources: {fund: {url: "http://fund.test/{BASE}", price: $, refresh: 1h}}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for name, threshold := range map[string]uint64{"signed round": 0, "quiet round": 5000} {
+		t.Run(name, func(t *testing.T) {
+			simulation.Run(t, 4, func(n *simulation.Network) {
+				api := new(fund)
+				api.nav.Store(100)
+				n.Log, n.Exchanges = slog.LevelError, api
+				n.Settings.FetchPriceInterval, n.Settings.Sources = time.Minute, []string{"fund"}
+				n.Settings.DeviationThreshold, n.Settings.Heartbeat = threshold, time.Hour
+				if err := n.Settings.ReadFeeds(path); err != nil {
+					n.T.Fatal(err)
+				}
+				n.StartAll()
+				n.NextRound()
+				n.NextRound()
+				for i, nav := range []int64{100, 100, 103, 103} {
+					simulation.Pass(10 * time.Second)
+					api.nav.Store(nav)
+					n.Nodes[i].Stop()
+					n.Nodes[i].Start()
+				}
+				n.NextRound()
+				simulation.Pass(20 * time.Second)
+				if latest, _ := n.Nodes[0].Latest(n.Settings.Pairs[0]); latest.Price.String() != "103" {
+					n.T.Errorf("got the price %s in the next round, want 103", latest.Price)
+				}
+			})
+		})
+	}
+}
+
+// fund is an API that responds with a bare number.
+type fund struct{ nav atomic.Int64 }
+
+func (f *fund) RoundTrip(*http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	fmt.Fprint(w, f.nav.Load())
+	return w.Result(), nil
 }
