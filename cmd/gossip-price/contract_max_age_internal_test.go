@@ -59,6 +59,7 @@ func TestContractCheckRaisesMaxAgeIfPricesExpireBetweenUpdates(t *testing.T) {
 	for flag, want := range map[string]string{"--interval=11m": "720s", "--heartbeat=1h": "3660s"} {
 		address := chain.deploy(dir)
 		expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address, flag, "--max-age", "660s")...)
+		expect(t, exitFailure, "WARNING…--max-age 660s", "", "", chain.checkArgs(dir, address, flag)...)
 		chain.send(address, expect(t, exitFailure, "0x", "too old", "", chain.checkArgs(dir, address, flag, "--data")...))
 		chain.expectMaxAge(address, want, flag)
 	}

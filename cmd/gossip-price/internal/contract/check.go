@@ -210,6 +210,8 @@ func (c *comparison) plan(state contractState, network contractNetwork, now time
 	rosterOnly := planner(contracts.Goal{Roster: network.Roster, Round: network.Round}, now)
 	expiresBetweenPrices := state.MaxAge <= network.MaxAge-maxAgeMargin
 	if expiresBetweenPrices && len(rosterOnly.Differences) == 0 {
+		c.Warnings = append(c.Warnings, fmt.Sprintf("the call raises maxAge; if the owner chose %d s, "+
+			"don't send it, and pass --max-age %[1]ds", c.MaxAge))
 		return planner(network.Goal, now)
 	}
 	c.Warnings = append(c.Warnings, fmt.Sprintf("keeping the contract's maxAge of %d s; if the owner didn't choose it, "+
