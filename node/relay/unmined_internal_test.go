@@ -125,3 +125,20 @@ func TestLosingARaceCausesNoWarning(t *testing.T) {
 		})
 	}
 }
+
+func TestHeldPushNamesFeeLimitOnceTipsRise(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startWithRPC(shownTips{1, 1, 1}.neverMine)
+		w.deliver("3000", r)
+		w.wait(time.Minute) // by now, most attempts repeat the last bid
+		r.rpc.set(func(c *call) rpcResponse {
+			if c.Method == sendMethod {
+				return reject("replacement transaction underpriced")(c)
+			}
+			return shownTips{60, 60, 60}.neverMine(c)
+		})
+		w.wait(settle)
+		expectContains(w.t, r.checkChain().Detail, "GP_RELAYMAXFEE is 50")
+	})
+}
