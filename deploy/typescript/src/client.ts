@@ -1,4 +1,4 @@
-import { Lookup, type PriceAt } from './at.js'
+import { type PriceAt, priceAt } from './at.js'
 import { GossipPriceError, HALTED, fail } from './errors.js'
 import { Follower, type PairUpdate } from './follower.js'
 import { pricesBetween } from './history.js'
@@ -75,7 +75,7 @@ export class Client {
     checkMaxAge(options)
     const at = parseDate('time', time)
     if (at > Date.now() + this.#checker.clockSkewMs) fail('usage', `time ${time.toISOString()} is in the future: pass a past time`)
-    const price = await new Lookup(this.#node, this.#checker, pair, at, options.signal).price()
+    const price = await priceAt(this.#node, this.#checker, pair, at, options.signal)
     checkAge(price, options.maxAgeMs, at)
     return price
   }

@@ -88,9 +88,22 @@ export class Follower {
       for (const watch of watches) {
         if (watch.failure) yield* watch.reportOnce(watch.failure)
       }
+      if (this.#subscription.problem && watches.length > 1) yield* this.#askOnceMore(watches)
       const failures = watches.flatMap(({ failure }) => failure ?? [])
       const worst = failures.find(({ halted }) => !halted) ?? failures[0]
       if (worst && failures.length === watches.length) throw worst
+    }
+  }
+
+  /** Looks for a fresh price if every pair has failed, because a market may have opened since the last poll. */
+  async *#askOnceMore(watches: Watch[]): AsyncGenerator<PairUpdate, void> {
+    try {
+      for (const watch of watches) {
+        if (watches.some(({ failure }) => !failure)) return
+        yield* this.#fetch(watch, FETCH_MS)
+      }
+    } catch (error) {
+      if (!(error instanceof GossipPriceError) || !isOutage(error)) throw error
     }
   }
 

@@ -1,10 +1,10 @@
 import { GossipPriceError, fail, malformed } from './errors.js'
 import { type Endpoint, getJSON, sleep } from './http.js'
-import { isObject, matches } from './parse.js'
+import { isObject, matches, parseTime } from './parse.js'
 import type { RowChecker, VerifiedPrice } from './verifier.js'
 
 const PAGE_ROWS = 100
-export const MAX_PAGE_LENGTH = 1024 * 1024
+const MAX_PAGE_LENGTH = 1024 * 1024
 const MAX_BUSY_MS = 50
 const MAX_EMPTY_PAGES = 100 // consecutive ones; otherwise a faulty node could page forever
 
@@ -48,13 +48,14 @@ export async function* pricesBetween(
   if (!found) await checkKnown(node, pair, signal)
 }
 
-/** Returns the price at a time, unless there is none or it is stored. */
+/** Returns the price at a time, if it or an older one is pending. A node stores a backlog newest first. */
 async function pendingAt(
   node: Endpoint, checker: RowChecker, pair: string, time: number, signal?: AbortSignal,
 ): Promise<VerifiedPrice | undefined> {
   try {
-    const { proof, stored } = await getJSON(node, pathAt(pair, time), signal)
-    return stored === false ? checkAt(checker, proof, pair, time) : undefined
+    const body = await getJSON(node, pathAt(pair, time), signal)
+    const hasPending = body.stored === false || parseTime(body.pending_since) < parseTime(body.round_time)
+    return hasPending ? checkAt(checker, body.proof, pair, time) : undefined
   } catch (error) {
     if (error instanceof GossipPriceError && error.status === 404) return undefined
     throw error

@@ -21,7 +21,7 @@ export const backoff = (firstMs: number, failures: number): number =>
 
 /**
  * A connection to /v1/stream that reconnects and resumes. It may also deliver rows of other pairs. It reports 'missed'
- * after each connection attempt, so a stream that is refused turns into polling.
+ * after each connection attempt without a row, so a stream that is refused turns into polling.
  */
 export class Subscription {
   /** The first connection failure since the last event. */
@@ -70,6 +70,7 @@ export class Subscription {
     let pollAt = 0
     for (;;) {
       let started = this.#lastID !== '' // without an ID, the stream doesn't send the prices from before it began
+      let hadRow = false
       const connected = performance.now()
       try {
         for await (const event of events(this.#connect())) {
@@ -78,6 +79,7 @@ export class Subscription {
           if (!started || kind === 'missed') yield 'missed'
           started = true
           if (kind === 'certificate' || kind === 'stored') {
+            hadRow = true
             this.resetBackoff()
             yield { row: event.get('data') ?? '' }
           } else {
@@ -91,7 +93,8 @@ export class Subscription {
         this.problem ??= error
       }
       if (performance.now() - connected > MAX_RETRY_MS) this.resetBackoff()
-      if (performance.now() >= pollAt) {
+      // A stream that worked gets a chance to resume, because the latest price would supersede the replayed ones.
+      if (!hadRow && performance.now() >= pollAt) {
         pollAt = performance.now() + this.#pairs.length * POLL_MS_PER_PAIR
         yield 'missed'
       }

@@ -145,6 +145,17 @@ test('a refused stream survives one market opening as the other closes', limit, 
   assert.equal(await node.next(), 'BTC-USD halted')
 })
 
+test('a refused stream asks for every pair before it fails', limit, async (t) => {
+  const node = await follow(t, PAIRS, {
+    [LIST]: [json({}, 429), () => {}], // the second attempt hangs, so there is only one poll
+    [ETH]: [...latest(rounds[0]), ...latest(rounds[0], true), ...latest(rounds[4])],
+    [BTC]: latest(btcRounds[0], true),
+  })
+  await node.next(2)
+  node.now += FIRST_EXPIRES
+  assert.equal(await node.next(3), 'ETH-USD halted,BTC-USD halted,4.5')
+})
+
 test('slow requests for other pairs do not starve the last pair of a refused stream', limit, async (t) => {
   const slow = (response) => setTimeout(json({ halted: true }, 404), 2100, response)
   const node = await follow(t, PAIRS, { [LIST]: [json({}, 429)], [ETH]: [slow] })

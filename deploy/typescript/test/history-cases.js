@@ -5,7 +5,6 @@ import { rounds, vectors } from './cases.js'
 
 const time = (n) => new Date((vectors.round + n) * 1000).toISOString().replace('.000', '')
 const LATEST = 'prices/latest?pair=ETH-USD'
-const ROUNDS = 'rounds?pair=ETH-USD&limit=1'
 const ANY_PRICE = 'prices?pair=ETH-USD&limit=1'
 const at = (n) => `${LATEST}&at=${time(n)}`
 const until = (n) => `prices?pair=ETH-USD&since=${time(1)}&until=${time(n)}&limit=100`
@@ -14,28 +13,20 @@ const pending = (n, next = n + 1) => stored(n, next, { stored: false })
 const page = (...list) => [{ prices: list.map((n) => rounds[n]), next: null }]
 
 // Rounds last 2 seconds, and only the first has a price.
-const quiet = { [at(3)]: [stored(0, 4)], [at(0)]: [stored(0, 2)], [ROUNDS]: [{ rounds: [{}] }], [LATEST]: [stored(0, 12)] }
-const movedOn = { ...quiet, [LATEST]: [pending(4)], [at(4)]: [pending(4)] }
+const quiet = { [at(3)]: [stored(0, 4)], [at(0)]: [stored(0, 2)] }
 
 /** Each case requests the price at 3. */
 export const atCases = [
+  ['node reports a final price', '0.5', true, { [at(3)]: [stored(0, 4, { final: true })] }],
+  ['node overrules the length of a round', '0.5', false, { [at(3)]: [stored(0, 600, { final: false })], [at(0)]: [stored(0, 600)] }],
+  // An older node has no such field.
   ['stored at the start of its round', '3.5', true, { [at(3)]: [stored(3, 4)] }],
   ['stored in a running 10-minute round', '0.5', true, { [at(3)]: [stored(0, 600)], [at(0)]: [stored(0, 600)] }],
   ['pending', '3.5', false, { [at(3)]: [pending(3)] }],
   ['pending from an earlier round', '0.5', false, { ...quiet, [at(3)]: [pending(0, 4)] }],
   ['round is being signed', '2.5', false, { ...quiet, [at(3)]: [stored(0, 4), pending(2, 4)] }, 3],
   ['round is never signed', '0.5', false, quiet, 3],
-  ['round ended within the clock skew', '0.5', false, quiet, 8],
-  ['round ended without a price', '0.5', true, quiet],
-  ["round is running by the node's clock", '0.5', false, { ...quiet, [LATEST]: [stored(0, 4)] }],
-  ['node is cut off', '0.5', false, { ...quiet, [LATEST]: [stored(0, 12, { stale: true })] }],
-  ['market is closed', '0.5', true, { ...quiet, [LATEST]: [stored(0, 12, { stale: true, halted: true })] }],
-  ['node has a later price', '0.5', true, movedOn],
-  ['price arrives between the requests', '0.5', false, { ...movedOn, [at(3)]: [stored(0, 4), stored(2, 4)] }],
-  ['older node hides the pending round', '0.5', false, { ...quiet, [LATEST]: [pending(2, 12)] }],
-  ['older node hides several pending rounds', '0.5', false, { ...movedOn, [at(4)]: [stored(0, 6)] }],
-  ['earlier round on a mirror', '0.5', false, { ...movedOn, [ROUNDS]: [{ rounds: [] }] }],
-  ['proxy hides the rounds', '0.5', false, { ...quiet, [ROUNDS]: [404] }],
+  ['round ended without a price', '0.5', false, quiet],
   ['further requests fail', '0.5', false, { [at(3)]: [stored(0, 4)], [at(0)]: [429] }],
 ].map(([name, price, final, routes, now = 10]) => ({ name, price, final, routes, now }))
 
@@ -43,6 +34,12 @@ export const atCases = [
 export const rangeCases = [
   ['all stored', '3.5,1.5', { [at(3)]: [stored(3, 4)], [until(4)]: page(3, 1) }],
   ['some pending', '3.5,2.5,1.5', { [at(3)]: [pending(3)], [at(2)]: [pending(2)], [at(1)]: [stored(1, 2)], [until(2)]: page(1) }],
+  ['pending behind a stored price', '3.5,2.5,1.5', {
+    [at(3)]: [stored(3, 4, { pending_since: time(2) })],
+    [at(2)]: [pending(2)],
+    [at(1)]: [stored(1, 2, { pending_since: time(2) })],
+    [until(2)]: page(1),
+  }],
   ['all pending', '3.5,1.5', { [at(3)]: [pending(3)], [at(2)]: [pending(1)] }],
   ['pending before the range', '2.5', { [at(3)]: [pending(2)], [at(1)]: [pending(0)], [until(2)]: page() }],
   ['modified pending row', 'malformed', { [at(3)]: [{ ...pending(3), proof: { ...rounds[3], price: '9' } }] }],

@@ -35,6 +35,7 @@ import sys
 import threading
 import time
 import urllib.request
+import warnings
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
@@ -42,7 +43,7 @@ from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, Literal, TypeGuard, cast, overload
+from typing import TYPE_CHECKING, Any, Literal, TypeGuard, cast, overload
 from urllib.parse import quote, unquote, urlsplit
 
 import ecdsa  # type: ignore[import]
@@ -97,15 +98,16 @@ class _Evidence:
 
     __slots__ = ("_row", "_final")
 
-    @property
-    def row(self) -> str | None:
-        """The signed row as JSON text, for Verifier or gossip-price verify. None unless Client.at returned this price."""
-        return getattr(self, "_row", None)
+    row: str | None  # the signed row as JSON text, for Verifier or gossip-price verify; None unless it is from Client.at
+    final: bool  # the node reports that its price for the time passed to Client.at can no longer change
 
-    @property
-    def final(self) -> bool:
-        """True if the node's price for the time passed to Client.at can no longer change. False if that is unknown."""
-        return getattr(self, "_final", False)
+    if not TYPE_CHECKING:  # properties would keep a subclass from having fields with these names
+
+        def __getattr__(self, name: str) -> object:
+            defaults = {"row": None, "final": False}
+            if name in defaults:
+                return getattr(self, f"_{name}", defaults[name])
+            return object.__getattribute__(self, name)
 
     def __getstate__(self) -> dict[str, Any]:  # a frozen dataclass can't restore slots
         return vars(self)
@@ -359,7 +361,7 @@ class Client:
 
 @dataclass(frozen=True)
 class _Lookup:
-    """Looks up a pair's price at a time, and applies "When an answer is final" in docs/guides/prices.md."""
+    """Looks up a pair's price at a time."""
 
     node: "_Endpoint"
     verifier: Verifier
@@ -367,32 +369,33 @@ class _Lookup:
     when: datetime
 
     def price(self) -> VerifiedPrice:
-        """Return the price with its row and finality."""
+        """Return the price with its row and finality. If the next round has just begun, wait for its price."""
         for retries in range(round(SIGNING_TIME / SIGNING_RETRY), -1, -1):
             body = self.node.get_json(self._path(self.when))
             price = self._verify(body)
-            # "next" is the end of the round that contains the requested second, which may not be the price's own round.
-            own_end = end = _parse_time(body.get("next")) or EPOCH
-            if self.when - price.round_time >= timedelta(seconds=1):
-                own_end = self._time_at(price.round_time, "next")
-            is_being_replaced = own_end <= self.when and time.time() < own_end.timestamp() + SIGNING_TIME
+            if final := body.get("final") is True:
+                break
+            end = self._end_of_round(price, body)
+            # An older node has no such field, and doesn't reveal whether it has caught up on a round without a price.
+            final = "final" not in body and body.get("stored") is True and self.when < end
+            is_being_replaced = end <= self.when and time.time() < end.timestamp() + SIGNING_TIME
             if not is_being_replaced or retries == 0:
                 break
             time.sleep(SIGNING_RETRY)
-        final = body.get("stored") is True and (self.when < own_end or self._ended_without_price(price.round_time, end))
         object.__setattr__(price, "_row", json.dumps(body["proof"], separators=(",", ":")))
         object.__setattr__(price, "_final", final)
         return price
 
     def pending(self) -> VerifiedPrice | None:
-        """Return the price, unless there is none or it is stored."""
+        """Return the price, if it or an older one is pending. A node stores a backlog newest first."""
         try:
             body = self.node.get_json(self._path(self.when))
         except GossipPriceError as error:
             if error.status == 404:
                 return None
             raise
-        return self._verify(body) if body.get("stored") is False else None
+        has_older = (_parse_time(body.get("pending_since")) or FOREVER) < (_parse_time(body.get("round_time")) or EPOCH)
+        return self._verify(body) if body.get("stored") is False or has_older else None
 
     def _path(self, when: datetime) -> str:
         return f"/v1/prices/latest?pair={self.pair}&at={_format_time(when)}"
@@ -403,32 +406,15 @@ class _Lookup:
             raise _wrong_round(price, "after the requested time")
         return price
 
-    def _ended_without_price(self, start: datetime, end: datetime) -> bool:
-        """Report whether the rounds after start and before end are known to have no price."""
-        if end == EPOCH or time.time() <= end.timestamp() + self.verifier._clock_skew:
-            return False
-        if not self._claims(f"/v1/rounds?pair={self.pair}&limit=1").get("rounds"):
-            return False  # a mirror, which may still be copying them
-
-        latest = self._claims(f"/v1/prices/latest?pair={self.pair}")
-        newest = _parse_time(latest.get("round_time")) or EPOCH
-        if newest == start:
-            is_current = latest.get("stale") is False or latest.get("halted") is True
-            return is_current and (_parse_time(latest.get("next")) or EPOCH) > end
-        # An older node looks up only stored prices, so a later one must be visible too.
-        has_later = newest > self.when and self._time_at(newest, "round_time") > self.when
-        return has_later and self._time_at(self.when, "round_time") == start
-
-    def _time_at(self, when: datetime, name: str) -> datetime:
-        """Return a field of the response for a time, or EPOCH if it is unknown."""
-        return _parse_time(self._claims(self._path(when)).get(name)) or EPOCH
-
-    def _claims(self, path: str) -> dict[str, object]:
-        """Fetch evidence of finality. A failed request provides none, but leaves the price valid."""
+    def _end_of_round(self, price: VerifiedPrice, body: dict[str, object]) -> datetime:
+        """Return when a price's round ends. A failed request gives EPOCH, because it leaves the price valid."""
         try:
-            return self.node.get_json(path, MAX_PAGE_BYTES)
+            # "next" is the end of the round that contains the requested second, which may not be the price's own round.
+            if self.when - price.round_time >= timedelta(seconds=1):
+                body = self.node.get_json(self._path(price.round_time))
+            return _parse_time(body.get("next")) or EPOCH
         except GossipPriceError:
-            return {}
+            return EPOCH
 
 
 class _Watch:
@@ -488,9 +474,22 @@ class _Follower:
             for watch in self._watches:
                 if watch.failure:
                     yield from watch.report_once(watch.failure)
+            if self._subscription.problem and len(self._watches) > 1:
+                yield from self._ask_once_more()
             failures = [watch.failure for watch in self._watches if watch.failure]
             if len(failures) == len(self._watches):
                 raise next((failure for failure in failures if not failure.halted), failures[0])
+
+    def _ask_once_more(self) -> Iterator[VerifiedPrice | StalePair]:
+        """Look for a fresh price if every pair has failed, because a market may have opened since the last poll."""
+        try:
+            for watch in self._watches:
+                if not all(other.failure for other in self._watches):
+                    return
+                yield from self._fetch(watch, DIAGNOSIS_TIMEOUT)
+        except GossipPriceError as error:
+            if not _is_outage(error):
+                raise
 
     def _listen(self) -> Iterator[VerifiedPrice]:
         """Yield the stream's new prices for one turn. Missed events end it early, unless a pair has failed."""
@@ -534,8 +533,9 @@ class _Follower:
         for watch in dict.fromkeys(expired + behind):
             if time.monotonic() - start > DIAGNOSIS_TIMEOUT:
                 break
+            until_expiry = max(0, min(other.remaining() for other in self._watches))
             try:
-                for update in self._fetch(watch):
+                for update in self._fetch(watch, until_expiry + DIAGNOSIS_TIMEOUT):
                     yielded = True
                     yield update
                 self._delays = _backoff(self._retry)
@@ -548,10 +548,10 @@ class _Follower:
         if not yielded:  # if a whole turn found nothing, the remaining requests would only delay the bad news
             self._give_up(expired)
 
-    def _fetch(self, watch: _Watch) -> Iterator[VerifiedPrice | StalePair]:
+    def _fetch(self, watch: _Watch, within: float) -> Iterator[VerifiedPrice | StalePair]:
         expired = watch.remaining() <= 0
         try:
-            price = self._latest_with_retry(watch.pair)
+            price = self._latest_with_retry(watch.pair, within)
             if price.round_time > watch.round:
                 self._subscription.reset_backoff()
                 yield watch.accept(price)
@@ -568,11 +568,10 @@ class _Follower:
                 yield from watch.report_once(self._stale_error(watch, error))
         self._behind.pop(watch, None)
 
-    def _latest_with_retry(self, pair: str) -> VerifiedPrice:
+    def _latest_with_retry(self, pair: str, within: float) -> VerifiedPrice:
         """Retry once if there is time, so that a single failed request doesn't end a stream."""
         start = time.monotonic()
-        until_expiry = max(0, min(watch.remaining() for watch in self._watches))
-        deadline = start + until_expiry + DIAGNOSIS_TIMEOUT
+        deadline = start + within
         try:
             return self._client._within(deadline - start).latest(pair, max_age=self._max_age)
         except GossipPriceError as error:
@@ -599,7 +598,7 @@ class _Follower:
 class _Subscription:
     """A connection to /v1/stream that reconnects and resumes. It may also deliver rows of other pairs.
 
-    It reports "missed" after each connection attempt, so a stream that is refused turns into polling.
+    It reports "missed" after each connection attempt without a row, so a stream that is refused turns into polling.
     It reads in a thread, because http.client can't continue a response after a timeout.
     """
 
@@ -655,6 +654,7 @@ class _Subscription:
         poll_at = time.monotonic()
         while not self._closed.is_set():
             started = bool(self._resume)
+            had_row = False
             connected = time.monotonic()
             chunks = self._connect()
             try:
@@ -665,6 +665,7 @@ class _Subscription:
                         started = True
                     self._put(event)
                     if _has_row(event):
+                        had_row = True
                         self.reset_backoff()
                     if _matches(event.get("id"), r"[!-~]{1,128}"):
                         self._resume["Last-Event-ID"] = event["id"]
@@ -676,7 +677,8 @@ class _Subscription:
                 chunks.close()
             if time.monotonic() - connected > MAX_RETRY:
                 self.reset_backoff()
-            if time.monotonic() >= poll_at:
+            # A stream that worked gets a chance to resume, because the latest price would supersede the replayed ones.
+            if not had_row and time.monotonic() >= poll_at:
                 poll_at = time.monotonic() + len(self._pairs) * POLL_TIME_PER_PAIR
                 self._put({"event": "missed"})
             self._closed.wait(next(self._delays))
@@ -1001,7 +1003,11 @@ def _find_proxy(node_url: str) -> _Proxy | None:
         with suppress(ValueError):  # either one may be a name
             if ipaddress.ip_address(host) in ipaddress.ip_network(network.strip(), strict=False):
                 return None
-    return _Proxy(f"{url.scheme}_proxy", proxies[url.scheme])
+    variable, value = f"{url.scheme}_proxy", proxies[url.scheme]
+    if _matches(value, r"(?i)(socks\w*|https)://.*"):  # valid for other programs, so it must not stop this one
+        warnings.warn(f"connecting directly, because {variable} isn't an http:// proxy: change it, or add the node to no_proxy")
+        return None
+    return _Proxy(variable, value)
 
 
 @dataclass(frozen=True)

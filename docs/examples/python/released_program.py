@@ -3,7 +3,7 @@
 import copy
 import os
 import pickle
-from dataclasses import asdict, astuple, replace
+from dataclasses import asdict, astuple, dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -22,6 +22,12 @@ class Fake(Client):
         return VerifiedPrice(*astuple(price))
 
 
+@dataclass(frozen=True)
+class Kept(VerifiedPrice):
+    row: str
+
+
+assert Kept(**asdict(price), row="mine").row == "mine"
 assert list(asdict(price)) == list(vars(price)) == FIELDS, vars(price)
 faked = Fake("http://127.0.0.1", verifier).at("ETH-USD", listed.round_time, max_age=60)
 for same in listed, faked, replace(price), copy.deepcopy(price), pickle.loads(pickle.dumps(price)):

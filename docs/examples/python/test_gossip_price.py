@@ -237,6 +237,11 @@ class ClientTest(MockNodeTest):
         self.assertEqual(take(client, 2, idle_timeout=1), ["0.5", "2.5"])
         self.assertEqual(event_ids, [None, "a-1", "a-1", "a-1", "a-3"])
 
+    def test_stream_gets_the_replayed_rounds_after_a_disconnect(self):
+        replay = reply("".join(event(n, "stored", ROUNDS[n]) for n in (2, 3, 4)))
+        client, _ = self.serve([latest(ROUNDS[0]), latest(ROUNDS[3])], [reply(event(1, "stored", ROUNDS[1])), replay])
+        self.assertEqual(take(client, 4), ["0.5", "1.5", "2.5", "3.5"])
+
     def test_stream_fetches_the_latest_price_at_the_start_and_after_missed_events(self):
         text = "id: 0\n\n" + event(1, "missed", {}) + event(2, "stored", ROUNDS[1]) + event(3, "stored", ROUNDS[4])
         client, _ = self.serve([latest(ROUNDS[0]), reply(status=503), latest(ROUNDS[3])], [reply(text)])
@@ -383,6 +388,13 @@ class FollowTest(MockNodeTest):
         self.assertEqual(self.next(3), "ETH-USD halted,0.25,4.5")
         time.time.return_value += FIRST_EXPIRES
         self.assertEqual(self.next(), "BTC-USD halted")
+
+    def test_a_refused_stream_asks_for_every_pair_before_it_fails(self):
+        self.enterContext(mock.patch("gossip_price.POLL_TIME_PER_PAIR", 60))  # so there is only one poll
+        self.follow(PAIRS, [latest(ROUNDS[0]), halted(ROUNDS[0]), latest(ROUNDS[4])], [halted(BTC[0])], reply(status=429))
+        self.next(2)
+        time.time.return_value += FIRST_EXPIRES
+        self.assertEqual(self.next(3), "ETH-USD halted,BTC-USD halted,4.5")
 
     def test_slow_requests_for_other_pairs_do_not_starve_the_last_pair_of_a_refused_stream(self):
         def slow_latest(client, pair, fetch=Client.latest, **options):
@@ -554,14 +566,18 @@ class ProxyTest(OfflineTest):
 
     def test_local_and_exempt_nodes_are_reached_directly(self):
         for host in "127.0.0.2", "localhost", "[::1]", "0.0.0.0", "a.corp.test", "10.1.2.3", "[fd00::1]":
-            hosts = self.fetch(f"http://{host}:9000", http_proxy="socks5://unusable", NO_PROXY=".corp.test, 10.0.0.0/8,fd00::1")
+            hosts = self.fetch(f"http://{host}:9000", http_proxy=self.PROXY, NO_PROXY=".corp.test, 10.0.0.0/8,fd00::1")
             self.assertEqual((hosts, self.requests), ([host.strip("[]")], [(self.PATH, None, "key")]))
         self.assertEqual(self.fetch("http://node.test", https_proxy=self.PROXY), ["node.test"])
         self.assertEqual(self.fetch("http://node.test", http_proxy=self.PROXY, no_proxy="*"), ["node.test"])
 
+    def test_an_unsupported_kind_of_proxy_causes_a_warning(self):
+        with self.assertWarnsRegex(UserWarning, "^(?!.*hunter).*http_proxy"):
+            self.assertEqual(self.fetch("http://node.test", http_proxy="socks5://app:hunter2@proxy.test"), ["node.test"])
+
     def test_failures_are_bounded_and_reveal_no_password(self):
         for code, proxy, response in [
-            ("usage", "socks5://app:hunter2@proxy.test", None),
+            ("usage", "htp://app:hunter2@proxy.test", None),
             ("usage", "http://app:hunter2/@proxy.test", None),
             ("http", self.PROXY, ("HTTP/1.0 407 hunter\r\n\r\n", None)),
             ("http", self.PROXY, (f"HTTP/1.0 502 {self.TOKEN} hunter@2\r\n\r\n", None)),
