@@ -66,7 +66,7 @@ func TestContractCheckRaisesMaxAgeIfPricesExpireBetweenUpdates(t *testing.T) {
 }
 
 // A revocation is urgent, so it must also work if the contract can't be read.
-func TestContractRevokeKeepsTheOwnersMaxAgeOrWarns(t *testing.T) {
+func TestContractRevokeKeepsTheOwnersMaxAgeOrWarns(t *testing.T) { //nolint:paralleltest // sets environment variables
 	chain := newTestChain(t)
 	dir := newOrgDir(t)
 	changeOrg(t, dir, "--add a --remove node1 --at now")

@@ -215,7 +215,7 @@ func (c *comparison) plan(state contractState, network contractNetwork, now time
 		return planner(network.Goal, now)
 	}
 	c.Warnings = append(c.Warnings, fmt.Sprintf("keeping the contract's maxAge of %d s; if the owner didn't choose it, "+
-		"pass --max-age %ds, the default for this network", c.MaxAge, network.MaxAge/time.Second))
+		"pass --max-age %ds, the default for this network; --max-age %[1]ds silences this warning", c.MaxAge, network.MaxAge/time.Second))
 	return rosterOnly
 }
 

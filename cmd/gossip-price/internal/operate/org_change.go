@@ -356,7 +356,7 @@ func (s *changeSteps) writeV1Contract() {
 	s.writeConfigure(c)
 	switch {
 	case s.mayBeKeyTheft(): // a two-step change would keep the stolen key valid for longer
-		s.linef("If a quorum of keys may be stolen, call configure immediately, even if some prices are then rejected.")
+		s.linef("If a quorum of keys may be stolen, call configure immediately on a v1 contract, even if it then rejects some prices.")
 	case len(c.TwoDates) > 0:
 		s.writeTwoDates()
 	}
