@@ -187,6 +187,13 @@ const journalTimeout = 2 * time.Second
 // the journal even if ctx is canceled.
 func (n *Node) PriceAt(ctx context.Context, pair price.Pair, at time.Time) (consensus.Row, error) {
 	signed, journalErr := n.signedAt(ctx, pair, at)
+	return n.storedOrSigned(ctx, pair, at, signed, journalErr)
+}
+
+// storedOrSigned combines the results of signedAt with the database's price at the same time.
+func (n *Node) storedOrSigned(
+	ctx context.Context, pair price.Pair, at time.Time, signed *consensus.Row, journalErr error,
+) (consensus.Row, error) {
 	// An earlier round won't do, because the journal may have a gap that only the database fills.
 	canFallBack := signed != nil && n.isInRoundOf(signed, at)
 	if canFallBack {

@@ -30,8 +30,10 @@ type syncer struct {
 	metrics       *metrics
 	missed        chan missedRound // capacity 1
 	syncRequested atomic.Bool      // set by syncAllSoon
-	restored      consensus.Round  // where the first catch-up with a peer starts
 	busy          sync.Map         // the peers that are reserved
+
+	compared       atomic.Pointer[comparisons]
+	finalityWanted atomic.Bool // a client is waiting for caughtUp to advance
 }
 
 // Rule 7.4: a node queries two newly connected peers, one peer every minute, and two peers before each later
@@ -53,6 +55,8 @@ const (
 	syncPage = 300
 	// maxCompared limits the peers whose last catch-up is remembered.
 	maxCompared = 256
+	// maxOvertaken limits the responses for one range that have only known certificates.
+	maxOvertaken = 8
 )
 
 func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keeper) *syncer {
@@ -60,7 +64,7 @@ func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keep
 	if self.policy.DeviationThreshold > 0 { // the last price of a pair that was just added can be this old
 		restored = min(restored, self.roundAgo(self.policy.Heartbeat))
 	}
-	return &syncer{
+	s := &syncer{
 		identity: self,
 		engine:   m.engine,
 		journal:  journal,
@@ -68,8 +72,9 @@ func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keep
 		link:     l,
 		metrics:  m.metrics,
 		missed:   make(chan missedRound, 1),
-		restored: restored,
 	}
+	s.compared.Store(newComparisons(restored))
+	return s
 }
 
 // Run requests missed certificates from peers until ctx is canceled.
@@ -81,17 +86,21 @@ func (s *syncer) Run(ctx context.Context) {
 	defer requests.Wait()
 	requests.Go(func() { s.fetchMissed(ctx) })
 	newcomers := rate.NewLimiter(rate.Every(syncInterval/syncPeers), syncPeers)
-	compared := newComparisons(s.restored)
 	lastSync, page := time.Now(), 0
 	var before []peer.ID
 	for global.Wait(ctx, global.UntilTick(peerPoll)) {
 		peers := s.syncCandidates()
 		syncRequested := s.syncRequested.Swap(false)
+		requested := 0 // how many peers to query
 		if syncRequested {
-			compared = newComparisons(0) // a catch-up in flight updates the old one
+			s.compared.Store(newComparisons(0)) // a catch-up in flight updates the old one
+			requested = syncPeers
+		}
+		if time.Since(lastSync) >= syncInterval && s.finalityWanted.Swap(false) {
+			requested = max(requested, s.witnessesNeeded())
 		}
 		for i, id := range peers {
-			isRequested := syncRequested && i < syncPeers
+			isRequested := i < requested
 			isNew := !slices.Contains(before, id)
 			takeNewcomer := isNew && newcomers.Allow()
 			isDue := time.Since(lastSync) >= syncInterval // true for the first peer at most
@@ -99,7 +108,7 @@ func (s *syncer) Run(ctx context.Context) {
 				continue
 			}
 			lastSync = time.Now()
-			c, counter := compared, page
+			c, counter := s.compared.Load(), page
 			requests.Go(func() { s.catchUp(ctx, id, c, counter) })
 			if isDue {
 				page++
@@ -109,15 +118,57 @@ func (s *syncer) Run(ctx context.Context) {
 	}
 }
 
-// comparisons holds the round of the last successful catch-up with each peer.
+// comparisons holds the start of the last successful catch-up with each peer.
 type comparisons struct {
-	byPeer    *lru.Cache[peer.ID, consensus.Round]
+	byPeer    *lru.Cache[peer.ID, moment]
 	otherwise consensus.Round // for all other peers
 }
 
-func newComparisons(otherwise consensus.Round) comparisons {
-	byPeer, _ := lru.New[peer.ID, consensus.Round](maxCompared) // only fails for a size below 1
-	return comparisons{byPeer: byPeer, otherwise: otherwise}
+// moment is a reading of both clocks, so that it stays usable after the wall clock is set back.
+type moment struct{ wall, monotonic time.Time }
+
+func newComparisons(otherwise consensus.Round) *comparisons {
+	byPeer, _ := lru.New[peer.ID, moment](maxCompared) // only fails for a size below 1
+	return &comparisons{byPeer: byPeer, otherwise: otherwise}
+}
+
+// witnessesNeeded returns how many other members a node must catch up with, so that the rest can't form a quorum.
+func (s *syncer) witnessesNeeded() int {
+	term := s.currentTerm()
+	if term.Open { // the number of members is unknown
+		if len(s.cfg.BootstrapAddr) > 0 || len(s.link.topicPeers()) > 0 || s.compared.Load().byPeer.Len() > 0 {
+			return max(1, term.Quorum-1)
+		}
+		return term.Quorum - 1
+	}
+	needed := max(0, min(len(term.Members), consensus.MaxSigners)-term.Quorum)
+	if !term.Has(s.Address()) || needed == 0 && len(term.Members) > 1 { // a node can miss a certificate that it co-signed
+		needed++
+	}
+	return needed
+}
+
+// caughtUp returns the latest time since which the node has caught up with enough members, or the zero time.
+func (s *syncer) caughtUp() time.Time {
+	if s.keeper.err() != nil { // certificates may be waiting for the journal
+		return time.Time{}
+	}
+	now, needed := s.now().UTC(), s.witnessesNeeded()
+	if needed == 0 {
+		return now
+	}
+	term, byPeer := s.currentTerm(), s.compared.Load().byPeer
+	var ages []time.Duration
+	for _, id := range byPeer.Keys() {
+		if began, ok := byPeer.Peek(id); ok && term.Has(s.link.addresses.of(id)) {
+			ages = append(ages, max(now.Sub(began.wall), time.Since(began.monotonic)))
+		}
+	}
+	if len(ages) < needed {
+		return time.Time{}
+	}
+	slices.Sort(ages)
+	return now.Add(-ages[needed-1])
 }
 
 // missedRound is a round that ended without a certificate.
@@ -190,23 +241,28 @@ func (s *syncer) release(id peer.ID) { s.busy.Delete(id) }
 // catchUp requests the missing certificates of the newest page, of the rounds since the last catch-up with the peer,
 // and of one older page, which the counter selects in rotation. A gap in that page is unlikely to be the only one, so it
 // then requests everything. The newest page goes first, so that a peer that never responds costs little.
-func (s *syncer) catchUp(ctx context.Context, id peer.ID, compared comparisons, counter int) {
+func (s *syncer) catchUp(ctx context.Context, id peer.ID, compared *comparisons, counter int) {
 	if !s.reserveWhenFree(ctx, id) {
 		s.log.Debug("catch-up skipped because the peer is busy", "peer", id)
 		return
 	}
 	defer s.release(id)
 
-	now, step := s.currentRound(), consensus.Round(s.policy.Interval/time.Second)
+	began := moment{wall: s.now(), monotonic: time.Now()}
+	now, step := s.policy.RoundAt(began.wall), consensus.Round(s.policy.Interval/time.Second)
 	oldest, length := s.policy.WantFrom(now), syncPage*step
 	pageBefore := func(r consensus.Round) consensus.Round { return max(oldest+length, r-r%step) - length }
 	recent := pageBefore(now)
-	if _, ok := s.fetchRange(ctx, id, recent, now); !ok || recent == oldest {
+	if _, ok := s.fetchRange(ctx, id, recent, now); !ok {
 		return
 	}
-	since, found := compared.byPeer.Get(id)
-	if !found {
-		since = compared.otherwise
+	if recent == oldest {
+		compared.byPeer.Add(id, began)
+		return
+	}
+	since := compared.otherwise
+	if last, found := compared.byPeer.Get(id); found {
+		since = s.policy.RoundAt(last.wall)
 	}
 	if since > now { // the clock was set back
 		since = 0
@@ -223,7 +279,7 @@ func (s *syncer) catchUp(ctx context.Context, id peer.ID, compared comparisons, 
 		_, ok = s.fetchRange(ctx, id, oldest, recent)
 	}
 	if ok {
-		compared.byPeer.Add(id, now)
+		compared.byPeer.Add(id, began)
 	}
 }
 
@@ -232,7 +288,8 @@ func (s *syncer) catchUp(ctx context.Context, id peer.ID, compared comparisons, 
 // A smaller step may need several requests for the range. The caller must have reserved the peer.
 func (s *syncer) fetchRange(ctx context.Context, id peer.ID, oldest, until consensus.Round) (total int, _ bool) {
 	grid := s.policy
-	for ctx.Err() == nil {
+	var overtaken []consensus.Round // the last rounds of responses with nothing new
+	for ctx.Err() == nil && len(overtaken) < maxOvertaken {
 		from := max(oldest, grid.WantFrom(until))
 		fetched, last, ok := s.syncWithPeer(ctx, id, &grid, from, until)
 		switch step := consensus.Round(grid.Interval / time.Second); {
@@ -243,6 +300,8 @@ func (s *syncer) fetchRange(ctx context.Context, id peer.ID, oldest, until conse
 				r, step = step, r%step
 			}
 			grid.Interval, until = time.Duration(step)*time.Second, last
+		case ok && last != 0 && !slices.Contains(overtaken, last): // another peer was faster, but there may be more
+			overtaken = append(overtaken, last)
 		case ok && from > oldest:
 			until = from - step
 		default:

@@ -292,6 +292,19 @@ func (j *Journal) Backlog(ctx context.Context) (b Backlog, err error) {
 	})
 }
 
+// PendingSince returns the round time of the oldest pending price that the database hasn't rejected, or the zero time.
+func (j *Journal) PendingSince(ctx context.Context) (time.Time, error) {
+	// "waiting > 0" selects the partial index.
+	const query = "SELECT min(round) FROM certificates WHERE waiting > 0 AND waiting > refused"
+	return queryJournal(ctx, j, "find pending prices in", func(ctx context.Context, tx *sql.Tx) (time.Time, error) {
+		var round sql.Null[consensus.Round]
+		if err := j.queryRow(ctx, tx, query).Scan(&round); err != nil || !round.Valid {
+			return time.Time{}, err
+		}
+		return round.V.Start(), nil
+	})
+}
+
 // loadReason returns the rejection reason of the oldest rejected price.
 func (j *Journal) loadReason(ctx context.Context, tx *sql.Tx) (string, error) {
 	records, err := j.selectRecords(ctx, tx, recordsWhere+"waiting > 0 AND refused > 0 ORDER BY round LIMIT 1")

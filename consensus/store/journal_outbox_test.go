@@ -179,3 +179,23 @@ func TestFutureDatedCertificateIsDueFromItsRound(t *testing.T) {
 		})
 	}
 }
+
+func TestPendingSinceSkipsStoredAndRejectedPrices(t *testing.T) {
+	t.Parallel()
+	w, pairs := storetest.FixedNetwork(t, network, 1, 1), storetest.Pairs(2)
+	j := open(t, filepath.Join(t.TempDir(), "main.db"))
+	keep(t, j, w, w.Certify(t, first, 1, pairs...), w.Certify(t, first+600, 1, pairs[0]))
+	for _, step := range []struct {
+		outcome store.Outcome
+		want    time.Time
+	}{
+		{store.Outcome{Round: first, Pair: pairs[0], Refused: "too large"}, first.Start()},
+		{store.Outcome{Round: first, Pair: pairs[1]}, (first + 600).Start()},
+		{store.Outcome{Round: first + 600, Pair: pairs[0]}, time.Time{}},
+	} {
+		markPrices(t, j, (first + 700).Start(), step.outcome)
+		if got, err := j.PendingSince(t.Context()); err != nil || !got.Equal(step.want) {
+			t.Errorf("after %+v: got %s, %v; want %s", step.outcome, got, err, step.want)
+		}
+	}
+}

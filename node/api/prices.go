@@ -20,13 +20,25 @@ type Latest struct {
 	history.Latest
 	Source   string    `json:"source,omitempty"` // "replay" in demo mode (recorded prices)
 	Verified *Verified `json:"verified,omitempty"`
+
+	// Final and PendingSince are set only if the request specifies a time.
+	Final *bool `json:"final,omitempty" jsonschema:"with at: true if this server's price for that time can no longer change"`
+
+	PendingSince consensus.Time `json:"pending_since,omitzero" jsonschema:"with at: oldest round with any pending price"`
+}
+
+// answerer is a Node that knows whether its price at a time is final, as node.Node and a mirror do.
+type answerer interface {
+	AnswerAt(
+		ctx context.Context, pair price.Pair, at time.Time,
+	) (row consensus.Row, final bool, pendingSince time.Time, err error)
 }
 
 // latestPrice serves from memory, unless the request specifies a time or only the database has the price.
 func latestPrice(ctx context.Context, n Node, r *request) (Latest, error) {
 	r.pair = pairOrDefault(n, r.pair)
 	if !r.at.IsZero() {
-		return priceAtTime(ctx, n, r)
+		return answerAtTime(ctx, n, r)
 	}
 	if r.verify { // only signature verification is expensive enough to queue for
 		if err := r.acquire(ctx, r.queues.memory); err != nil {
@@ -38,7 +50,7 @@ func latestPrice(ctx context.Context, n Node, r *request) (Latest, error) {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // a relay must be able to connect without the database
 		defer cancel()
 		r.at = AsSeriesNode(n).Series().Now()
-		if stored, err := priceAtTime(ctx, n, r); err == nil {
+		if stored, err := priceAtTime(ctx, n, r, n.PriceAt); err == nil {
 			stored.Halted = true
 			return stored, nil
 		}
@@ -59,10 +71,29 @@ func pairOrDefault(n Node, requested price.Pair) price.Pair {
 	return cmp.Or(requested, AsSeriesNode(n).Pairs()[0])
 }
 
+// priceLookup has the contract of Node.PriceAt.
+type priceLookup func(ctx context.Context, pair price.Pair, at time.Time) (consensus.Row, error)
+
+// answerAtTime is priceAtTime with Final and PendingSince. Only an answerer's prices can be final.
+func answerAtTime(ctx context.Context, n Node, r *request) (Latest, error) {
+	var final bool
+	var pendingSince time.Time
+	lookup := n.PriceAt
+	if a, ok := n.(answerer); ok {
+		lookup = func(ctx context.Context, pair price.Pair, at time.Time) (row consensus.Row, err error) {
+			row, final, pendingSince, err = a.AnswerAt(ctx, pair, at)
+			return row, err
+		}
+	}
+	result, err := priceAtTime(ctx, n, r, lookup)
+	result.Final, result.PendingSince.Time = &final, pendingSince
+	return result, err
+}
+
 // priceAtTime looks up a historical price, which may still be pending.
-func priceAtTime(ctx context.Context, n Node, r *request) (Latest, error) {
+func priceAtTime(ctx context.Context, n Node, r *request, lookup priceLookup) (Latest, error) {
 	policy := n.Policy()
-	row, err := rowAtTime(ctx, n, r)
+	row, err := rowAtTime(ctx, r, lookup)
 	if err != nil {
 		return Latest{}, err
 	}
@@ -78,26 +109,26 @@ func priceAtTime(ctx context.Context, n Node, r *request) (Latest, error) {
 // storePatience is how long rowAtTime queues for the database before it tries the journal alone.
 const storePatience = time.Second
 
-// rowAtTime calls Node.PriceAt. A database that hangs fills its queue, which must not hide the journal's prices.
-func rowAtTime(ctx context.Context, n Node, r *request) (consensus.Row, error) {
+// rowAtTime calls lookup. A database that hangs fills its queue, which must not hide the journal's prices.
+func rowAtTime(ctx context.Context, r *request, lookup priceLookup) (consensus.Row, error) {
 	patience, cancel := context.WithTimeout(ctx, storePatience)
 	err := r.acquire(patience, r.queues.store)
 	cancel()
 	if err == nil {
-		return n.PriceAt(ctx, r.pair, r.at)
+		return lookup(ctx, r.pair, r.at)
 	}
 
 	if err := r.acquire(ctx, r.queues.journal); err != nil {
 		return consensus.Row{}, err
 	}
-	if row, err := n.PriceAt(patience, r.pair, r.at); err == nil { // a canceled context excludes the database
+	if row, err := lookup(patience, r.pair, r.at); err == nil { // a canceled context excludes the database
 		return row, nil
 	}
 
 	if err := r.acquire(ctx, r.queues.store); err != nil {
 		return consensus.Row{}, err
 	}
-	return n.PriceAt(ctx, r.pair, r.at)
+	return lookup(ctx, r.pair, r.at)
 }
 
 // Prices is the response from /v1/prices, sorted newest first.

@@ -9,10 +9,12 @@ package gaps
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -72,6 +74,8 @@ type Finder struct {
 	examined  consensus.Round // the stored round before the last period that the peers were queried about
 	saved     []Gap
 
+	upToDate atomic.Bool // the last search was complete
+
 	mu   sync.Mutex // guards gaps
 	gaps []Gap      // oldest first
 }
@@ -93,6 +97,16 @@ func (f *Finder) Gaps() []Gap {
 	return slices.Clone(f.gaps)
 }
 
+// MayLack returns a function that reports whether, as of this call, a price that is too old for catch-up may be missing
+// after one round and up to another. It is safe for concurrent use, and does no I/O.
+func (f *Finder) MayLack() func(after, until consensus.Round) bool {
+	upToDate, gaps, horizon := f.upToDate.Load(), f.Gaps(), f.Policy.WantFrom(f.Policy.RoundAt(f.Now()))
+	return func(after, until consensus.Round) bool {
+		overlaps := func(gap Gap) bool { return gap.After < until && after < gap.Before }
+		return !upToDate && after < horizon || slices.ContainsFunc(gaps, overlaps)
+	}
+}
+
 func (f *Finder) setGaps(gaps []Gap) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -109,7 +123,9 @@ func (f *Finder) Run(ctx context.Context) {
 // update logs its errors only at debug level, because other checks report a failing database, disk or network.
 func (f *Finder) update(ctx context.Context) {
 	f.dropClosed(ctx)
-	if err := f.search(ctx); err != nil {
+	err := f.search(ctx)
+	f.upToDate.Store(err == nil)
+	if err != nil {
 		f.Log.Debug("cannot search the history for gaps", "err", err)
 	}
 	if err := f.save(); err != nil {
@@ -128,6 +144,7 @@ func (f *Finder) dropClosed(ctx context.Context) {
 			continue
 		}
 		f.logClosed(ctx, gap)
+		f.upToDate.Store(false)
 		f.searched, f.certified = 0, 0 // the copy's source may have had only a part
 	}
 	f.setGaps(open)
@@ -163,7 +180,7 @@ func (f *Finder) search(ctx context.Context) error {
 		for _, entry := range entries {
 			if f.isLongPause(f.certified, entry.Round) {
 				if examined == maxExamined {
-					return nil
+					return errors.New("too many pauses for one search")
 				}
 				examined++
 				if err := f.examine(ctx, entry.Round); err != nil {

@@ -174,6 +174,30 @@ func (s *service) PriceAt(ctx context.Context, pair price.Pair, at time.Time) (c
 	return consensus.Row{}, fmt.Errorf("%w: no valid %s price at or before that time", api.ErrNotFound, pair)
 }
 
+// AnswerAt adds the API's "final" and "pending_since" to PriceAt. A mirror has no pending prices, and can't tell a round
+// without a price from one that it hasn't copied, so only the round that contains at is final.
+func (s *service) AnswerAt(
+	ctx context.Context, pair price.Pair, at time.Time,
+) (row consensus.Row, final bool, pendingSince time.Time, err error) {
+	row, err = s.PriceAt(ctx, pair, at)
+	return row, err == nil && s.roundContains(ctx, &row, at), time.Time{}, err
+}
+
+// roundContains reports whether a row's round is known to last until at. It never uses an inferred interval, because
+// sparse rows look like long rounds.
+func (s *service) roundContains(ctx context.Context, row *consensus.Row, at time.Time) bool {
+	if at.Sub(row.RoundTime.Time) < time.Second { // no round is shorter
+		return true
+	}
+	grid := consensus.Policy{Interval: s.given.Interval}
+	if grid.Interval == 0 || grid.RoundAt(at) != row.Round() {
+		return false
+	}
+	// If the previous row is off the grid, the network had another interval then.
+	previous, err := s.PriceAt(ctx, row.Pair, row.RoundTime.Add(-time.Second))
+	return errors.Is(err, api.ErrNotFound) || err == nil && grid.RoundAt(previous.RoundTime.Time) == previous.Round()
+}
+
 func (s *service) StoredPrices(ctx context.Context, q store.Query) (store.Page, error) {
 	q.Network = s.mirror.policy.Network
 	return s.mirror.prices.List(ctx, q)

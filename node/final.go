@@ -1,0 +1,50 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// AnswerAt is like PriceAt, but also reports whether the answer can no longer change, and the round time of the oldest
+// pending price of any pair. That time is zero if there is none, and ignores prices that the database rejected.
+func (n *Node) AnswerAt(
+	ctx context.Context, pair price.Pair, at time.Time,
+) (row consensus.Row, final bool, pendingSince time.Time, err error) {
+	// Read before the lookup, or a catch-up could finish in between and vouch for a row that it has just superseded.
+	caughtUp, mayLack := n.syncer.caughtUp(), n.gaps.MayLack()
+	signed, journalErr := n.signedAt(ctx, pair, at)
+	if row, err = n.storedOrSigned(ctx, pair, at, signed, journalErr); err != nil {
+		return row, false, time.Time{}, err
+	}
+
+	round := n.policy.RoundAt(at)
+	// A member accepts signatures for GP_CLOCKSKEW after the round ends, and its clock may be that far behind.
+	closed := round.Start().Add(n.policy.Interval + 2*n.policy.ClockSkew)
+	switch {
+	case row.CreatedTime.IsZero(): // pending
+	case row.Round() == round:
+		final = true
+	case !caughtUp.After(closed):
+		n.syncer.finalityWanted.Store(true)
+	case journalErr == nil && n.members.MayWrite(n.now()): // with an outdated roster, a catch-up ignores certificates
+		final = n.syncer.witnessesNeeded() == 0 || !mayLack(row.Round(), round)
+	}
+	// Read after the lookup, so that every price that the node had by then is either covered or already stored.
+	return row, final, n.pendingSince(ctx, journalErr == nil), nil
+}
+
+// pendingSince returns the round time of the oldest pending price, or zero. Without the journal, it assumes that
+// everything is pending that the writer doesn't know to be stored.
+func (n *Node) pendingSince(ctx context.Context, journalWorks bool) time.Time {
+	if journalWorks {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), journalTimeout)
+		defer cancel()
+		if since, err := n.journal.PendingSince(ctx); err == nil {
+			return since
+		}
+	}
+	return (n.writer.State().Backlog.Stored + 1).Start()
+}
