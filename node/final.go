@@ -33,18 +33,10 @@ func (n *Node) AnswerAt(
 		final = n.syncer.witnessesNeeded() == 0 || !mayLack(row.Round(), round)
 	}
 	// Read after the lookup, so that every price that the node had by then is either covered or already stored.
-	return row, final, n.pendingSince(ctx, journalErr == nil), nil
-}
-
-// pendingSince returns the round time of the oldest pending price, or zero. Without the journal, it assumes that
-// everything is pending that the writer doesn't know to be stored.
-func (n *Node) pendingSince(ctx context.Context, journalWorks bool) time.Time {
-	if journalWorks {
+	if journalErr == nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), journalTimeout)
 		defer cancel()
-		if since, err := n.journal.PendingSince(ctx); err == nil {
-			return since
-		}
+		pendingSince, _ = n.journal.PendingSince(ctx) // without the journal, no lookup could find those prices
 	}
-	return (n.writer.State().Backlog.Stored + 1).Start()
+	return row, final, pendingSince, nil
 }
