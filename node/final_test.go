@@ -148,3 +148,25 @@ func TestPendingSinceIsTheOldestPendingRound(t *testing.T) { //nolint:parallelte
 		}
 	})
 }
+
+// Catching up with a peer that has just connected must not postpone the other witnesses.
+func TestQuietRoundBecomesFinalDespiteFlappingPeer(t *testing.T) { //nolint:paralleltest // see simulate
+	simulate(t, 5, func(t *testing.T, s network) {
+		s.Settings.DeviationThreshold = 5000
+		s.Feed = func(int, consensus.Round, price.Pair) string { return "3200" }
+		s.NextRound()
+		s.StartAll()
+		pass(3 * time.Minute)
+		quiet := s.NextRound()
+		for range 5 {
+			s.Nodes[4].Stop()
+			pass(10 * time.Second)
+			s.Nodes[4].Start()
+			pass(35 * time.Second)
+			if answerAt(t, s.Nodes[0], quiet).Final {
+				return
+			}
+		}
+		t.Errorf("the answer isn't final after %s, want about a minute", time.Since(quiet.Start()))
+	})
+}

@@ -86,7 +86,7 @@ func (s *syncer) Run(ctx context.Context) {
 	defer requests.Wait()
 	requests.Go(func() { s.fetchMissed(ctx) })
 	newcomers := rate.NewLimiter(rate.Every(syncInterval/syncPeers), syncPeers)
-	lastSync, page := time.Now(), 0
+	lastSync, lastWitnesses, page := time.Now(), time.Now(), 0
 	var before []peer.ID
 	for global.Wait(ctx, global.UntilTick(peerPoll)) {
 		peers := s.syncCandidates()
@@ -96,8 +96,9 @@ func (s *syncer) Run(ctx context.Context) {
 			s.compared.Store(newComparisons(0)) // a catch-up in flight updates the old one
 			requested = syncPeers
 		}
-		if time.Since(lastSync) >= syncInterval && s.finalityWanted.Swap(false) {
+		if time.Since(lastWitnesses) >= syncInterval && s.finalityWanted.Swap(false) {
 			requested = max(requested, s.witnessesNeeded())
+			lastWitnesses = time.Now()
 		}
 		for i, id := range peers {
 			isRequested := i < requested

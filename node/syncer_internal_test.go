@@ -9,11 +9,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multiaddr"
+
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -152,4 +156,57 @@ func TestWaitForBusyPeerIsBounded(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A truncated response has nothing new if another peer delivers its certificates first. The catch-up must still fetch
+// the rest, because its success makes answers final.
+func TestOvertakenCatchUpFetchesTheRest(t *testing.T) {
+	t.Parallel()
+	network := writeNetwork(t)
+	k := newTestKeeper(t, network)
+	next := network.RoundAt(writeRound.Start().Add(network.Interval))
+	responses := make(chan *consensus.Certificate, 2)
+	responses <- network.Certify(t, writeRound, 1)
+	responses <- network.Certify(t, next, 1)
+	close(responses)
+	service := syncService(network.Policy, k.journal)
+	service.Handler = func(ctx context.Context, _ peer.ID, _ []byte) ([]byte, error) {
+		c, ok := <-responses
+		if !ok {
+			return nil, nil
+		}
+		if c.Round == writeRound { // the faster peer
+			if _, err := k.keepFetched(ctx, []*consensus.Certificate{c}); err != nil {
+				return nil, err
+			}
+		}
+		report, err := c.Encode()
+		return encodeFound([][]byte{report}), err
+	}
+	own, slow := loopbackLink(t, network, service), loopbackLink(t, network, service).host
+	if err := own.host.Connect(t.Context(), peer.AddrInfo{ID: slow.ID(), Addrs: slow.Addrs()}); err != nil {
+		t.Fatal(err)
+	}
+	self := testIdentity(t, network)
+	self.now = next.Start
+	s := newSyncer(self, memory{engine: k.engine, metrics: newMetrics(self, nil)}, own, k.journal, k.keeper)
+
+	if fetched, ok := s.fetchRange(t.Context(), slow.ID(), writeRound, next); fetched != 1 || !ok {
+		t.Errorf("got %d new certificates and success %t, want 1 and true", fetched, ok)
+	}
+}
+
+// loopbackLink starts a host that has one service.
+func loopbackLink(t *testing.T, network *storetest.Network, service gossip.ServeConfig) *link {
+	t.Helper()
+	self := testIdentity(t, network)
+	self.policy.Roster = nil // admit any peer
+	self.cfg.Network = network.Network
+	self.cfg.ConnectionAddr = []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/127.0.0.1/tcp/0")}
+	l, err := joinNetwork(self, Parts{}, new(closer), gossip.Config{Static: true, Serve: []gossip.ServeConfig{service}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = l.network.Close(), l.host.Close() })
+	return l
 }

@@ -182,7 +182,7 @@ func TestRestartsAroundAMoveDoNotSplitReusedPrices(t *testing.T) { //nolint:para
 	if err := os.WriteFile(path, []byte(`sources: {fund: {url: "http://fund.test/{BASE}", price: $, refresh: 1h}}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for name, threshold := range map[string]uint64{"signed round": 0, "quiet round": 5000} {
+	for name, threshold := range map[string]uint64{"signed round": 0, "quiet round": 5000} { //nolint:paralleltest // see simulation.Run
 		t.Run(name, func(t *testing.T) {
 			simulation.Run(t, 4, func(n *simulation.Network) {
 				api := new(fund)
