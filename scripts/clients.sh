@@ -95,7 +95,7 @@ start_servers() {
   serve devnet "$TEST_BINARY" "${devnet[@]}" --data "$data"
   TEST_URL=$(url_of devnet)
   serve mirror "$TEST_BINARY" mirror --follow --from "$TEST_URL" --signers "$TEST_ROSTER" --network devnet \
-    --database "sqlite:$tmp/mirror.db" --addr 127.0.0.1:0
+    --interval 2s --database "sqlite:$tmp/mirror.db" --addr 127.0.0.1:0
   TEST_MIRROR_URL=$(url_of mirror)
 }
 

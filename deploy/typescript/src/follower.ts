@@ -1,7 +1,7 @@
 import { GossipPriceError, isOutage, malformed } from './errors.js'
 import { sleep } from './http.js'
 import { isObject, parseJSON, parseTime } from './parse.js'
-import { type Subscription, backoff } from './subscription.js'
+import { MAX_RETRY_MS, type Subscription, backoff } from './subscription.js'
 import { type VerifiedPrice, datedAt } from './verifier.js'
 
 /** Reports that a pair has no fresh price. Stop using its last one. */
@@ -158,7 +158,9 @@ export class Follower {
         this.#outages = 0
       } catch (error) {
         if (!(error instanceof GossipPriceError) || !isOutage(error)) throw error
-        this.#catchUpAt = performance.now() + backoff(this.#options.retryMs, this.#outages++)
+        // If the stream is down too, its next attempt goes first. It either replays the rounds or triggers a fetch.
+        const delay = this.#subscription.problem ? MAX_RETRY_MS : backoff(this.#options.retryMs, this.#outages++)
+        this.#catchUpAt = performance.now() + delay
         return this.#giveUp(watches, error)
       }
     }

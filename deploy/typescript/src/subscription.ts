@@ -2,7 +2,7 @@ import { GossipPriceError, isOutage } from './errors.js'
 import { type Endpoint, events, get, sleep } from './http.js'
 import { matches } from './parse.js'
 
-const MAX_RETRY_MS = 30_000
+export const MAX_RETRY_MS = 30_000
 const POLL_MS_PER_PAIR = 200 // half the request rate that the bundled nginx file allows
 const MAX_LIST_LENGTH = 7_500 // nodes and nginx accept 8 KiB
 

@@ -115,6 +115,15 @@ test('stream gets the replayed rounds after a disconnect', limit, async (t) => {
   assert.deepEqual(await take(client, 4), ['0.5', '1.5', '2.5', '3.5'])
 })
 
+test('stream gets the replayed rounds after an outage', limit, async (t) => {
+  const replay = hold([2, 3, 4].map((n) => event(n, 'stored', rounds[n])).join(''))
+  const { client } = await serve(t, {
+    latest: [latest(rounds[0]), send('', 502), send('', 502), latest(rounds[3])],
+    stream: [send(event(1, 'stored', rounds[1])), send('', 502), (response) => setTimeout(replay, 1000, response)],
+  })
+  assert.deepEqual(await take(client, 3), ['0.5', '1.5', '2.5'])
+})
+
 test('stream fetches the latest price at the start and after missed events', limit, async (t) => {
   const missed = hold(`id: 0\n\n${event(1, 'missed', {})}${event(2, 'stored', rounds[1])}${event(3, 'stored', rounds[4])}`)
   const { client } = await serve(t, { latest: [latest(rounds[0]), send('', 503), latest(rounds[3])], stream: [missed] })

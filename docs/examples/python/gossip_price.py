@@ -542,7 +542,8 @@ class _Follower:
             except GossipPriceError as error:
                 if not _is_outage(error):
                     raise
-                self._catch_up_at = time.monotonic() + next(self._delays)
+                # If the stream is down too, its next attempt goes first. It either replays the rounds or triggers a fetch.
+                self._catch_up_at = time.monotonic() + (MAX_RETRY if self._subscription.problem else next(self._delays))
                 self._give_up(self._watches, error)
                 return
         if not yielded:  # if a whole turn found nothing, the remaining requests would only delay the bad news
