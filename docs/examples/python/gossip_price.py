@@ -98,10 +98,10 @@ class _Evidence:
 
     __slots__ = ("_row", "_final")
 
-    row: str | None  # the signed row as JSON text, for Verifier or gossip-price verify; None unless it is from Client.at
-    final: bool  # the node reports that its price for the time passed to Client.at can no longer change
-
-    if not TYPE_CHECKING:  # properties would keep a subclass from having fields with these names
+    if TYPE_CHECKING:
+        row: str | None  # the signed row as JSON text, for Verifier or gossip-price verify; None unless it is from Client.at
+        final: bool  # the node reports that its price for the time passed to Client.at can no longer change
+    else:  # properties would keep a subclass from having fields with these names
 
         def __getattr__(self, name: str) -> object:
             defaults = {"row": None, "final": False}

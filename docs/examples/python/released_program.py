@@ -6,6 +6,7 @@ import pickle
 from dataclasses import asdict, astuple, dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import get_type_hints
 
 from gossip_price import Client, VerifiedPrice, Verifier
 
@@ -28,7 +29,7 @@ class Kept(VerifiedPrice):
 
 
 assert Kept(**asdict(price), row="mine").row == "mine"
-assert list(asdict(price)) == list(vars(price)) == FIELDS, vars(price)
+assert list(asdict(price)) == list(vars(price)) == list(get_type_hints(VerifiedPrice)) == FIELDS, vars(price)
 faked = Fake("http://127.0.0.1", verifier).at("ETH-USD", listed.round_time, max_age=60)
 for same in listed, faked, replace(price), copy.deepcopy(price), pickle.loads(pickle.dumps(price)):
     assert (same, hash(same), repr(same)) == (price, hash(price), repr(price)), f"got {same}, want {price}"
