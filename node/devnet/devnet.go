@@ -16,7 +16,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -35,6 +34,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/internal/shell"
 )
 
 // Options configures a devnet.
@@ -417,12 +417,5 @@ func (d *devnet) printSummary() {
 	fmt.Fprintf(d.Out, "Verify them:  %s --all --json | %s\n", show, verify)
 }
 
-var plainWord = regexp.MustCompile(`^[\w/.:-]+$`)
-
 // ShellWord quotes s as a single shell word, for commands that users copy and paste.
-func ShellWord(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
+func ShellWord(s string) string { return shell.Quote(s) }

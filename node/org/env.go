@@ -6,6 +6,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/internal/shell"
 )
 
 // installedRoster is the roster's path on a node's machine, as in docs/guides/deploy.md.
@@ -43,7 +44,7 @@ func quoteEnv(value string) string {
 	if !strings.ContainsAny(value, " \t'\"\\$`;&|<>()#") {
 		return value
 	}
-	return "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
+	return shell.Quote(value)
 }
 
 // pointSettingsToRoster replaces the GP_SIGNERS address list in network.env, which a change makes stale, with
