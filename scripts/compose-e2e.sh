@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Tests the Compose cluster end to end with the commands in README.md and docs/guides/compose.md: rows appear
-# and verify, the nodes can't modify them, and prices survive a node failure. Then it
+# and verify, the nodes can't modify them, and prices survive a node failure. With FULL=true, it then
 # replaces a member of a network created by `org new`, without a restart, while test/docs/consortium.sh founds
 # and changes a network of independent parties.
-# usage: [OFFLINE=1] scripts/compose-e2e.sh
+# usage: [OFFLINE=1] [FULL=true] scripts/compose-e2e.sh
 #
 # It uses recorded prices. Without an image registry, or with OFFLINE=1, scripts/offline-images.sh builds the
 # base images. If Docker isn't running, it starts a temporary daemon as root on Debian, and otherwise skips the
@@ -185,6 +185,19 @@ change_members() {
     gossip-price verify --signers roster.txt --network acme | tail -n 2 >&2
 }
 
+# check_other_deployments removes the cluster, and tests the other deployments with its image.
+check_other_deployments() {
+  mkdir -p bin
+  docker cp "$(docker-compose ps -a -q bootstrap):/gossip-price" bin/
+  PATH=$PWD/bin:$PATH
+  docker-compose down -v >&2
+  check_postgres18_layout
+  POSTGRES_IMAGE=${POSTGRES_IMAGE:-$(sed -n 's/^POSTGRES_IMAGE=//p' .env)} test/docs/consortium.sh & # both mostly wait
+  consortium=$!
+  change_members
+  wait "$consortium"
+}
+
 clean_up() {
   local status=$?
   trap - EXIT
@@ -256,15 +269,7 @@ main() {
   for service in node1 node2 node3 node4 bootstrap; do
     [ "$(docker inspect -f '{{.State.ExitCode}}' "$(docker-compose ps -a -q "$service")")" = 0 ] || die "$service did not shut down cleanly"
   done
-  mkdir -p bin
-  docker cp "$(docker-compose ps -a -q bootstrap):/gossip-price" bin/
-  PATH=$PWD/bin:$PATH
-  docker-compose down -v >&2
-  check_postgres18_layout
-  POSTGRES_IMAGE=${POSTGRES_IMAGE:-$(sed -n 's/^POSTGRES_IMAGE=//p' .env)} test/docs/consortium.sh & # both mostly wait
-  consortium=$!
-  change_members
-  wait "$consortium"
+  if [ "${FULL:-}" = true ]; then check_other_deployments; fi
   say "passed in $SECONDS s"
 }
 

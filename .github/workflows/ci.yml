@@ -14,6 +14,7 @@ concurrency:
   cancel-in-progress: true
 
 env:
+  FULL: true # as in .ci/run --all
   NO_SKIPS: ${{ github.ref_type == 'tag' }} # a release needs every check
 
 jobs:
@@ -27,7 +28,7 @@ jobs:
     container: # runs as root on Debian, so that .ci/run can install missing dependencies
       image: golang:1.26.11-bookworm@sha256:dc40a13b61304647ed7e5d581d246b86413dfc29d63c6d018310feb93cd98fc0
       options: --privileged # some tests create mount and network namespaces
-    timeout-minutes: 90 # slow and faults take the longest, above all with empty caches
+    timeout-minutes: 90 # race, slow and faults take the longest, above all with empty caches
     env:
       GOCACHE: /cache/build
       GOMODCACHE: /cache/modules
@@ -57,4 +58,4 @@ jobs:
       - uses: actions/setup-go@v7
         with: {go-version-file: go.mod, cache: false}
       # As root, the test runs each party as a different user. Compose 2.38 sometimes fails a build with Bake.
-      - run: sudo env "PATH=$PATH" "NO_SKIPS=$NO_SKIPS" COMPOSE_BAKE=false .ci/run compose
+      - run: sudo env "PATH=$PATH" "FULL=$FULL" "NO_SKIPS=$NO_SKIPS" COMPOSE_BAKE=false .ci/run compose
