@@ -5,7 +5,7 @@
 #   known vulnerabilities in code that the program calls: govulncheck
 #   Go API compatibility with the releases: scripts/api.sh
 # The Go tools are pinned in scripts/tools. They have their own module files, so that they don't affect the
-# versions of the product's dependencies.
+# versions of the product's dependencies. The timeouts are long because .ci/run gives this script the lowest priority.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
@@ -25,7 +25,7 @@ check_deploy() {
   need_monitoring
   promtool check config deploy/prometheus/prometheus.yml
   promtool test rules deploy/prometheus/*_test.yml
-  go test -tags slow -vet=off -count 1 ./test/grafana
+  go test -tags slow -vet=off -count 1 -timeout 3h ./test/grafana
   amtool check-config "$config"
   for route in critical=night warning=day info=nobody; do
     amtool config routes test --config.file="$config" --verify.receivers="${route#*=}" "severity=${route%=*}"
@@ -46,7 +46,7 @@ check_vulnerabilities() {
 main() {
   say "gofumpt" && check_format
   say "go mod tidy" && { go mod tidy -diff || die "go.mod is not tidy: run go mod tidy"; }
-  say "golangci-lint" && tool golangci-lint run --build-tags slow,record ./...
+  say "golangci-lint" && tool golangci-lint run --timeout 3h --build-tags slow,record ./...
   need shellcheck shellcheck
   say "shellcheck" && shellcheck --external-sources scripts/*.sh scripts/*/*.sh deploy/*.sh docs/examples/*.sh test/docs/*.sh .ci/run
   say "actionlint" && go tool -modfile=scripts/tools/actionlint.mod actionlint
