@@ -1,19 +1,16 @@
 package node
 
 import (
-	"encoding/json"
-	"log/slog"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
-	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/logattr"
 	"github.com/gossip-price/gossip-price/node/internal/offline"
 )
 
@@ -70,7 +67,7 @@ func (a *announcer) announceObserved(f fetchResult) (missing []price.Pair) {
 		halted = append(halted, halt.Pair)
 	}
 	if len(halted) > before {
-		a.log.Info("sources report a halt", "pairs", health.Named(halted, ", "), "round_time", roundTime(f.attempt.Round))
+		a.log.Info("sources report a halt", "pairs", health.Named(halted, ", "), "round_time", logattr.RoundTime(f.attempt.Round))
 	}
 	a.metrics.recordPairs(stepFetched, f.attempt.Round, halted)
 	a.recordNotDue(f.attempt.Round, halted)
@@ -153,7 +150,7 @@ func (a *announcer) announceQuorum(c *consensus.Certificate) {
 	start, _, _ := a.policy.Times(c.Attempt)
 	took := max(0, c.Completed.Sub(start))
 	a.metrics.quorumSeconds.Observe(took.Seconds())
-	log := a.log.With("round", loggedRound(c.Round), "round_time", roundTime(c.Round))
+	log := a.log.With("round", logattr.Round(c.Round), "round_time", logattr.RoundTime(c.Round))
 	if len(c.Pairs) == 1 {
 		log.Info("price signed", "pair", c.Pairs[0], "price", c.Answer(c.Pairs[0]).Price,
 			"signers", len(c.Attestations), "ms", took.Milliseconds())
@@ -166,12 +163,12 @@ func (a *announcer) announceQuorum(c *consensus.Certificate) {
 // announceStored records the prices that the writer found in the database or wrote to it.
 func (a *announcer) announceStored(found, written []store.Outcome) {
 	if len(written) > 0 {
-		log := logWithRounds(a.log, written, roundOfOutcome)
+		log := logattr.WithRounds(a.log, written, roundOfOutcome)
 		log.Info("prices written to the database", "prices", len(written))
 	}
 	foundRows := a.recordStored(found)
 	if len(foundRows) > 0 {
-		logWithRounds(a.log, foundRows, roundOfRow).Info("prices stored", "prices", len(foundRows))
+		logattr.WithRounds(a.log, foundRows, roundOfRow).Info("prices stored", "prices", len(foundRows))
 	}
 	a.announceRows(foundRows)
 	writtenRows := a.recordStored(written)
@@ -205,37 +202,6 @@ func (a *announcer) announceRows(rows []consensus.Row) {
 	a.emit(Event{Kind: Stored, Rows: rows})
 }
 
-// roundTime formats the round_time log attribute the same way as the API and the rows.
-func roundTime(round consensus.Round) string { return round.Start().UTC().Format(consensus.TimeFormat) }
-
-// logWithRounds returns a logger for a message about prices that may span several rounds. round_time is the
-// newest round and first_round_time the oldest. prices must not be empty.
-func logWithRounds[P any](log *slog.Logger, prices []P, roundOf func(P) consensus.Round) *slog.Logger {
-	first := roundOf(prices[0])
-	last := first
-	for _, p := range prices {
-		first = min(first, roundOf(p))
-		last = max(last, roundOf(p))
-	}
-	if first == last {
-		return log.With("round_time", roundTime(last))
-	}
-	return log.With("round_time", roundTime(last), "first_round_time", roundTime(first))
-}
-
 func roundOfRow(row consensus.Row) consensus.Round { return row.Round() }
 
 func roundOfOutcome(outcome store.Outcome) consensus.Round { return outcome.Round }
-
-func roundOfCertificate(c *consensus.Certificate) consensus.Round { return c.Round }
-
-// loggedRound formats the round log attribute as a UTC time of day.
-type loggedRound consensus.Round
-
-// String returns the form used in text logs.
-func (r loggedRound) String() string { return input.FormatClock(consensus.Round(r).Start()) }
-
-// MarshalJSON omits the trailing Z, because log parsers depend on the format of release 64e38eb.
-func (r loggedRound) MarshalJSON() ([]byte, error) {
-	return json.Marshal(consensus.Round(r).Start().Format(time.TimeOnly))
-}

@@ -76,7 +76,7 @@ func (e *statusExchange) send(ctx context.Context, l *link, heartbeat []byte) bo
 	defer cancel()
 	peers := e.peers(l)
 	for _, i := range rand.Perm(len(peers)) {
-		other, err := l.network.Request(ctx, peers[i], e.service().Protocol, heartbeat)
+		other, err := l.Request(ctx, peers[i], e.service().Protocol, heartbeat)
 		if len(other) > 0 {
 			_ = e.members.Receive(e.now(), other) // it verifies the heartbeat, and always reports it as ignored
 		}

@@ -14,7 +14,7 @@ func (n *Node) AnswerAt(
 	ctx context.Context, pair price.Pair, at time.Time,
 ) (row consensus.Row, final bool, pendingSince time.Time, err error) {
 	// Read before the lookup, or a catch-up could finish in between and vouch for a row that it has just superseded.
-	caughtUp, mayLack := n.syncer.caughtUp(), n.gaps.MayLack()
+	caughtUp, mayLack := n.syncer.CaughtUp(), n.gaps.MayLack()
 	signed, journalErr := n.signedAt(ctx, pair, at)
 	if row, err = n.storedOrSigned(ctx, pair, at, signed, journalErr); err != nil {
 		return row, false, time.Time{}, err
@@ -28,9 +28,9 @@ func (n *Node) AnswerAt(
 	case row.Round() == round:
 		final = true
 	case !caughtUp.After(closed):
-		n.syncer.finalityWanted.Store(true)
+		n.syncer.ConfirmSoon()
 	case journalErr == nil && n.members.MayWrite(n.now()): // with an outdated roster, a catch-up ignores certificates
-		final = n.syncer.witnessesNeeded() == 0 || !mayLack(row.Round(), round)
+		final = n.syncer.WitnessesNeeded() == 0 || !mayLack(row.Round(), round)
 	}
 	// Read after the lookup, so that every price that the node had by then is either covered or already stored.
 	if journalErr == nil {

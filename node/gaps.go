@@ -2,23 +2,19 @@ package node
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"time"
-
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/internal/gaps"
 )
 
-func newGapFinder(self identity, s stores, peers *syncer) *gaps.Finder {
+func newGapFinder(self identity, s stores, peers *catchup.Syncer) *gaps.Finder {
 	return gaps.New(gaps.Config{
 		Policy:      self.policy,
 		Archive:     self.cfg.Archive,
@@ -27,7 +23,7 @@ func newGapFinder(self identity, s stores, peers *syncer) *gaps.Finder {
 		Prices:      s.prices,
 		Now:         self.now,
 		Log:         self.log,
-		FirstSigned: peers.firstSigned,
+		FirstSigned: peers.FirstSigned,
 		Command:     func(since consensus.Round) string { return mirrorCommand(&self.cfg, since) },
 	})
 }
@@ -75,48 +71,4 @@ func shellPath(path string) string {
 		return path
 	}
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
-}
-
-// firstSigned returns a peer's oldest certified round in an inclusive range, or 0 if no peer has one (rule 7.5). It
-// fails if the members that didn't respond could have formed a quorum.
-func (s *syncer) firstSigned(ctx context.Context, from, until consensus.Round) (consensus.Round, error) {
-	term, peers := s.currentTerm(), s.syncCandidates()
-	needed := max(1, min(len(term.Members), consensus.MaxSigners)-term.Quorum)
-	responses := 0
-	for _, id := range peers[:min(len(peers), consensus.MaxSigners)] {
-		round, err := s.firstSignedAt(ctx, id, from, until)
-		if round != 0 {
-			return round, nil
-		}
-		if err == nil && term.Has(s.link.addresses.of(id)) {
-			responses++
-		}
-	}
-	if responses < needed {
-		return 0, fmt.Errorf("request old certificates: %d of the required %d members responded", responses, needed)
-	}
-	return 0, nil
-}
-
-// firstSignedAt is firstSigned for one peer. It verifies the certificates, but doesn't keep them.
-func (s *syncer) firstSignedAt(ctx context.Context, id peer.ID, from, until consensus.Round) (consensus.Round, error) {
-	if !s.reserve(id) {
-		return 0, errors.New("another request to the peer is in flight")
-	}
-	defer s.release(id)
-	step := consensus.Round(s.policy.Interval / time.Second)
-	last := until - until%step
-	length := last - s.policy.WantFrom(last) // of the longest request
-	for first := from - from%step; first <= last; first += length + step {
-		certificates, err := s.requestCertificates(ctx, id, &s.policy, first, min(first+length, last))
-		if err != nil {
-			return 0, err
-		}
-		for _, c := range certificates {
-			if from <= c.Round && c.Round <= until {
-				return c.Round, nil
-			}
-		}
-	}
-	return 0, nil
 }

@@ -73,7 +73,7 @@ func (k *keeper) Run(ctx context.Context) {
 		case <-k.wake:
 		}
 		k.keepWaiting(ctx)
-		if k.err() == nil {
+		if k.Err() == nil {
 			continue
 		}
 		// While the disk is hung, each try already blocks, so no delay is needed. Retrying immediately keeps the
@@ -123,8 +123,8 @@ func (k *keeper) keepBatch(ctx context.Context) error {
 	return nil
 }
 
-// keepFetched writes fetched or restored certificates synchronously, and returns how many were new.
-func (k *keeper) keepFetched(ctx context.Context, list []*consensus.Certificate) (int, error) {
+// KeepFetched writes fetched or restored certificates synchronously, and returns how many were new.
+func (k *keeper) KeepFetched(ctx context.Context, list []*consensus.Certificate) (int, error) {
 	kept, err := k.keepWithQuorum(ctx, list)
 	if err != nil {
 		// A slow disk may still commit them. The next write then returns them, and Run announces them.
@@ -187,8 +187,8 @@ func (k *keeper) recordFault(err error) {
 	}
 }
 
-// err returns why the journal isn't writable, or nil. It doesn't block on the disk.
-func (k *keeper) err() error {
+// Err returns why the journal isn't writable, or nil. It doesn't block on the disk.
+func (k *keeper) Err() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return cmp.Or(k.fault, k.journal.Stalled())

@@ -49,8 +49,8 @@ func TestKeeperWritesQueuedCertificateAtShutdown(t *testing.T) {
 	k.enqueue([]*consensus.Certificate{network.Certify(t, writeRound, 1)})
 	k.Run(ctx)
 	k.keepWaiting(ctx)
-	if len(k.announced) != 1 || k.err() != nil {
-		t.Errorf("got %d certificates and error %v, want 1 and no error", len(k.announced), k.err())
+	if len(k.announced) != 1 || k.Err() != nil {
+		t.Errorf("got %d certificates and error %v, want 1 and no error", len(k.announced), k.Err())
 	}
 }
 
@@ -63,16 +63,15 @@ func TestJournalQueryTimesOutAndRevealsDiskHang(t *testing.T) {
 		k := newTestKeeper(t, network)
 		free := hangDisk(k.journal)
 		defer free()
-		s := &syncer{identity: testIdentity(t, network), journal: k.journal}
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		began := time.Now()
-		_, err := s.buildWant(ctx, &s.policy, writeRound, writeRound)
+		_, err := k.journal.Index(ctx, writeRound, writeRound)
 		if took := time.Since(began); err == nil || took > 100*time.Millisecond {
-			t.Errorf("buildWant returned after %v with error %v, want an error within 100ms", took, err)
+			t.Errorf("Index returned after %v with error %v, want an error within 100ms", took, err)
 		}
 		<-time.After(5 * time.Second)
-		if k.err() == nil {
+		if k.Err() == nil {
 			t.Error("the keeper has no error after a 5 s hang, want one so that the node stops signing")
 		}
 	})
@@ -89,15 +88,15 @@ func TestKeeperReportsHangThenDrainsItsQueue(t *testing.T) {
 		}
 		go k.Run(t.Context())
 		<-time.After(5 * time.Second)
-		if k.err() == nil || len(k.announced) > 0 {
+		if k.Err() == nil || len(k.announced) > 0 {
 			t.Errorf("after a 5 s hang: got error %v and %d announcements, want an error and none",
-				k.err(), len(k.announced))
+				k.Err(), len(k.announced))
 		}
 		free()
 		<-time.After(2 * keepRetry)
-		if k.err() != nil || len(k.announced) != maxQueued {
+		if k.Err() != nil || len(k.announced) != maxQueued {
 			t.Errorf("after the hang: got error %v and %d announcements, want no error and %d",
-				k.err(), len(k.announced), maxQueued)
+				k.Err(), len(k.announced), maxQueued)
 		}
 	})
 }
@@ -111,11 +110,11 @@ func TestKeeperAnnouncesFetchedCertificateAfterTimeout(t *testing.T) {
 		k := newTestKeeper(t, network)
 		time.AfterFunc(time.Minute, hangDisk(k.journal))
 		go k.Run(t.Context())
-		_, err := k.keepFetched(t.Context(), []*consensus.Certificate{network.Certify(t, writeRound, 1)})
+		_, err := k.KeepFetched(t.Context(), []*consensus.Certificate{network.Certify(t, writeRound, 1)})
 		<-time.After(2 * time.Minute)
-		if err == nil || len(k.announced) != 1 || k.err() != nil {
-			t.Errorf("got keepFetched error %v, %d announcements and keeper error %v; want an error, 1 and nil",
-				err, len(k.announced), k.err())
+		if err == nil || len(k.announced) != 1 || k.Err() != nil {
+			t.Errorf("got KeepFetched error %v, %d announcements and keeper error %v; want an error, 1 and nil",
+				err, len(k.announced), k.Err())
 		}
 	})
 }

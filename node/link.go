@@ -135,8 +135,8 @@ func (l *link) publish(ctx context.Context, kind messageKind, data []byte) {
 	l.log.Warn("failed to publish "+string(kind), "err", err)
 }
 
-// topicPeers returns the connected peers that subscribe to the topics. A bootstrap node has none.
-func (l *link) topicPeers() []peer.ID {
+// TopicPeers returns the connected peers that subscribe to the topics. A bootstrap node has none.
+func (l *link) TopicPeers() []peer.ID {
 	topic := l.network.Topic(observationMessage.topic(l.policy.Network))
 	if topic == nil {
 		return nil
@@ -144,10 +144,21 @@ func (l *link) topicPeers() []peer.ID {
 	return topic.PeerIDs()
 }
 
-// connected returns the signer addresses of topicPeers.
+// AddressOf returns a peer's signer address, or zero if it has none.
+func (l *link) AddressOf(id peer.ID) signing.Address { return l.addresses.of(id) }
+
+// Request sends a request to one of a peer's services, and returns the response.
+func (l *link) Request(ctx context.Context, id peer.ID, protocol string, request []byte) ([]byte, error) {
+	return l.network.Request(ctx, id, protocol, request)
+}
+
+// Penalize lowers the score of a peer that sent an invalid response.
+func (l *link) Penalize(id peer.ID) { l.network.Penalize(id) }
+
+// connected returns the signer addresses of TopicPeers.
 func (l *link) connected() (list []signing.Address) {
-	for _, id := range l.topicPeers() {
-		list = append(list, l.addresses.of(id))
+	for _, id := range l.TopicPeers() {
+		list = append(list, l.AddressOf(id))
 	}
 	return list
 }

@@ -122,7 +122,7 @@ func (m *monitor) foreignPeers() (foreign []members.Foreign) {
 		if m.policy.Open() && err.OtherNetwork() {
 			continue // anyone can connect to an open network, even by mistake
 		}
-		address := m.link.addresses.of(err.Peer)
+		address := m.link.AddressOf(err.Peer)
 		foreign = append(foreign, members.Foreign{
 			Address:      address,
 			Protocol:     err.Version,

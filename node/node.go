@@ -28,6 +28,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/dashboard"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/agreement"
+	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/internal/gaps"
 	"github.com/gossip-price/gossip-price/node/internal/writer"
 )
@@ -78,7 +79,7 @@ type Node struct {
 	signer      *signer
 	keeper      *keeper
 	writer      *writer.Writer
-	syncer      *syncer
+	syncer      *catchup.Syncer
 	gaps        *gaps.Finder
 	reviewer    *reviewer
 	heartbeater *heartbeater
@@ -177,6 +178,26 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		janitor:     newJanitor(self, stores, link),
 		monitor:     &monitor{identity: self, link: link, members: memory.members, verdicts: verdicts},
 	}, nil
+}
+
+func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keeper) *catchup.Syncer {
+	since := m.restored
+	if self.policy.DeviationThreshold > 0 { // the last price of a pair that was just added can be this old
+		since = min(since, self.roundAgo(self.policy.Heartbeat))
+	}
+	return catchup.New(catchup.Config{
+		Policy:       self.policy,
+		Self:         self.Address(),
+		HasBootstrap: len(self.cfg.BootstrapAddr) > 0,
+		Since:        since,
+		Peers:        l,
+		Engine:       m.engine,
+		Journal:      journal,
+		Keeper:       k,
+		Now:          self.now,
+		Log:          self.log,
+		Synced:       m.metrics.countSync,
+	})
 }
 
 // Run runs the node until ctx is canceled. It then finishes in-flight work, stores the due prices if it is

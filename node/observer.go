@@ -10,7 +10,9 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/internal/load"
+	"github.com/gossip-price/gossip-price/node/internal/logattr"
 )
 
 // observer fetches the node's prices once per attempt and gossips them as an observation. Each peer passes
@@ -24,7 +26,7 @@ type observer struct {
 	gauge         *load.Gauge
 	tuner         *tuner
 	link          *link
-	syncer        *syncer
+	syncer        *catchup.Syncer
 	announcer     *announcer
 
 	// firstRound is the round in which the node started.
@@ -46,7 +48,7 @@ const (
 	retrySigning = 5 * time.Second
 )
 
-func newObserver(self identity, m memory, l *link, source Source, s *syncer, a *announcer) *observer {
+func newObserver(self identity, m memory, l *link, source Source, s *catchup.Syncer, a *announcer) *observer {
 	return &observer{
 		identity:      self,
 		source:        source,
@@ -84,7 +86,7 @@ func (o *observer) Run(ctx context.Context) {
 // waitForPeers blocks until quorum - 1 peers are on the topic, or until the next attempt begins (rule 4.1).
 func (o *observer) waitForPeers(ctx context.Context) {
 	first, began, hasTested := o.currentAttempt(), time.Now(), false
-	for len(o.link.topicPeers()) < o.policy.In(first.Round).Quorum-1 && o.currentAttempt() == first {
+	for len(o.link.TopicPeers()) < o.policy.In(first.Round).Quorum-1 && o.currentAttempt() == first {
 		if !hasTested && time.Since(began) >= testPatience {
 			o.testSources(ctx, first)
 			hasTested = true
@@ -115,7 +117,7 @@ func (o *observer) requestCertificates(ctx context.Context, attempt consensus.At
 	start, end, _ := o.policy.Times(attempt)
 	ctx, cancel := context.WithTimeout(ctx, end.Sub(start)/10)
 	defer cancel()
-	o.syncer.fetchRound(ctx, attempt.Round, syncPeers)
+	o.syncer.FetchRound(ctx, attempt.Round)
 }
 
 // toObserve returns the open pairs, except those that were found to be halted in this round (rule 4.1).
@@ -163,7 +165,7 @@ func (o *observer) observe(
 	o.recordFetch(fetch)
 	o.gauge.AddSince(fetched)
 	if err := o.publish(ctx, fetch); err != nil {
-		o.log.Error("failed to sign observation", "round_time", roundTime(attempt.Round), "err", err)
+		o.log.Error("failed to sign observation", "round_time", logattr.RoundTime(attempt.Round), "err", err)
 		for err != nil && time.Since(fetched) < retrySigning && global.Wait(ctx, o.policy.Stage()) {
 			err = o.publish(ctx, fetch)
 		}
@@ -197,7 +199,7 @@ func (o *observer) recordFetch(fetch fetchResult) {
 func (o *observer) publish(ctx context.Context, fetch fetchResult) error {
 	defer o.beginWork(o.gauge)()
 	quotes := fetch.toPublish()
-	log := o.log.With("round_time", roundTime(fetch.attempt.Round))
+	log := o.log.With("round_time", logattr.RoundTime(fetch.attempt.Round))
 	signed, err := o.engine.Observe(o.now(), firstArrival(quotes), fetch.attempt, quotes)
 	if signed == nil { // also without prices, after the attempt, or if this node isn't a member yet
 		return err

@@ -145,7 +145,7 @@ func TestRecentPriceIsServedWhileDatabaseHangs(t *testing.T) {
 		network := writeNetwork(t)
 		k := newTestKeeper(t, network)
 		c := network.Certify(t, network.RoundAt(time.Now()), 1)
-		if _, err := k.keepFetched(t.Context(), []*consensus.Certificate{c}); err != nil {
+		if _, err := k.KeepFetched(t.Context(), []*consensus.Certificate{c}); err != nil {
 			t.Fatal(err)
 		}
 		n := &Node{

@@ -12,6 +12,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/catchup"
+	"github.com/gossip-price/gossip-price/node/internal/logattr"
 	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
@@ -23,7 +25,7 @@ type reviewer struct {
 	memory
 	journal *store.Journal
 	keeper  *keeper
-	syncer  *syncer
+	syncer  *catchup.Syncer
 }
 
 const (
@@ -33,7 +35,7 @@ const (
 	reviewRetry = time.Minute
 )
 
-func newReviewer(self identity, m memory, journal *store.Journal, k *keeper, s *syncer) *reviewer {
+func newReviewer(self identity, m memory, journal *store.Journal, k *keeper, s *catchup.Syncer) *reviewer {
 	return &reviewer{identity: self, memory: m, journal: journal, keeper: k, syncer: s}
 }
 
@@ -49,7 +51,7 @@ func (r *reviewer) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-r.rosterChanged:
-			r.syncer.syncAllSoon() // for the certificates that the old roster made the node ignore
+			r.syncer.SyncAllSoon() // for the certificates that the old roster made the node ignore
 		}
 	}
 }
@@ -133,8 +135,8 @@ func (r *reviewer) shelve(ctx context.Context, failing []*consensus.Certificate)
 	if err := r.journal.Shelve(ctx, r.currentRound(), roots); err != nil {
 		return err
 	}
-	r.syncer.syncAllSoon()
-	log := logWithRounds(r.log, failing, roundOfCertificate)
+	r.syncer.SyncAllSoon()
+	log := logattr.WithCertificates(r.log, failing)
 	log.Info("certificates shelved after roster change", "certificates", len(roots))
 	return nil
 }
@@ -154,7 +156,7 @@ func (r *reviewer) restoreWithQuorum(ctx context.Context) error {
 		for _, c := range withQuorum {
 			c.Pairs = slices.DeleteFunc(c.Pairs, r.isUnconfiguredPair)
 		}
-		if _, err := r.keeper.keepFetched(ctx, withQuorum); err != nil {
+		if _, err := r.keeper.KeepFetched(ctx, withQuorum); err != nil {
 			return err
 		}
 		from = page.Next

@@ -138,7 +138,7 @@ func (n *Node) readTraffic(s scrape) {
 		"Peers banned for flooding or invalid messages.")
 	s.gauge("peer_score_lowest", network.LowestScore(),
 		"Lowest peer score. 0 is normal, and a peer is banned at -5.")
-	s.gauge("peers", float64(len(n.link.topicPeers())),
+	s.gauge("peers", float64(len(n.link.TopicPeers())),
 		"Connected peers that subscribe to the gossip topics.")
 	for topic, count := range network.Meshes() {
 		s.with("topic", path.Base(topic)).gauge("mesh_peers", float64(count),

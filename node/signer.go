@@ -6,11 +6,16 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/internal/copies"
 	"github.com/gossip-price/gossip-price/node/internal/load"
+	"github.com/gossip-price/gossip-price/node/internal/logattr"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -61,10 +66,10 @@ func (s *signer) Run(ctx context.Context) {
 func (s *signer) step(ctx context.Context) (idle time.Duration) {
 	defer s.beginWork(s.gauge)()
 	now := s.now()
-	writable := s.keeper.err() == nil // co-sign only while the journal is writable (rule 4.10)
+	writable := s.keeper.Err() == nil // co-sign only while the journal is writable (rule 4.10)
 	step, err := s.engine.Step(now, writable)
 	if err != nil {
-		s.log.Error("failed to sign", "round_time", roundTime(s.policy.RoundAt(now)), "err", err)
+		s.log.Error("failed to sign", "round_time", logattr.RoundTime(s.policy.RoundAt(now)), "err", err)
 	}
 	for _, report := range step.Reports {
 		s.link.publish(ctx, reportMessage, report)
@@ -178,6 +183,17 @@ func heartbeatTopic(self identity, heard *members.Members) gossip.TopicConfig {
 		},
 		Validate: func(data []byte) error { return blameSender(heard.Receive(self.now(), data)) },
 	}
+}
+
+// syncService returns the service for peers' catch-up requests.
+func syncService(policy consensus.Policy, journal *store.Journal) gossip.ServeConfig {
+	service := catchup.Service(policy, journal)
+	serve := service.Handler
+	service.Handler = func(ctx context.Context, id peer.ID, request []byte) ([]byte, error) {
+		response, err := serve(ctx, id, request)
+		return response, blameSender(err)
+	}
+	return service
 }
 
 // blameSender marks a rejected message as invalid, so that gossip penalizes its sender. Other errors are

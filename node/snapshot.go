@@ -17,13 +17,13 @@ import (
 // disk or network I/O.
 func (n *Node) completeSnapshot(s *health.Snapshot) {
 	s.Flush = n.cfg.FlushInterval
-	s.Peers = len(n.link.topicPeers())
+	s.Peers = len(n.link.TopicPeers())
 	s.Excused = n.excusedRound()
 	s.Explain = func(pair price.Pair) string { return margin.Explain(&s.Network, pair) }
 	s.LastRounds, s.Halts = n.history.LastRounds(), n.history.Halts()
 	s.Own = n.history.Own()
 	s.Source, s.Sources, s.Thin = n.lastFetch.result(), n.history.Sources(), n.history.Thin()
-	s.Journal = n.keeper.err()
+	s.Journal = n.keeper.Err()
 	s.Machine.Excess, s.Machine.Missing = n.janitor.privilegeProblems()
 	s.Speed = health.Speed(n.gauge.Reading())
 	s.Signer = signerHealth(remotekey.StateOf(n.key))

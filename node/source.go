@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/logattr"
 	"github.com/gossip-price/gossip-price/node/internal/offline"
 )
 
@@ -151,7 +152,7 @@ func (s *fetchStatus) recordFetch(f fetchResult, result health.Source) {
 		log = s.log.Debug
 	}
 	fields := []any{
-		"missing", len(result.Missing), "first", result.Missing[0], "round_time", roundTime(f.attempt.Round), "err", result.Err,
+		"missing", len(result.Missing), "first", result.Missing[0], "round_time", logattr.RoundTime(f.attempt.Round), "err", result.Err,
 	}
 	if err, ok := errors.AsType[offline.Error](result.Err); ok {
 		fields = append(fields, "remedy", "Check this machine's internet access. "+err.Remedy())

@@ -13,6 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/internal/copies"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/node/internal/past"
@@ -106,7 +107,7 @@ func restoreMemory(
 // lastCertificates returns the newest certificates, followed by the latest certificate of each pair. Each
 // group is ordered oldest first.
 func lastCertificates(ctx context.Context, self identity, journal *store.Journal) ([]store.Kept, error) {
-	list, err := journal.Certificates(ctx, 0, lastSecond(self.currentRound(), self.policy.Interval), maxRestored)
+	list, err := journal.Certificates(ctx, 0, catchup.LastSecond(self.currentRound(), self.policy.Interval), maxRestored)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +130,7 @@ func lastCertificates(ctx context.Context, self identity, journal *store.Journal
 // lastRoundsOfPairs returns the latest round of each pair in GP_PAIRS, sorted and deduplicated. A quiet pair's round
 // can be as old as GP_HEARTBEAT, and a halted pair's several days old. A normal start finds all in the last 100 rounds.
 func lastRoundsOfPairs(ctx context.Context, self identity, journal *store.Journal) ([]consensus.Round, error) {
-	maxAge, until := self.policy.Heartbeat, lastSecond(self.currentRound(), self.policy.Interval)
+	maxAge, until := self.policy.Heartbeat, catchup.LastSecond(self.currentRound(), self.policy.Interval)
 	if self.cfg.Feeds != nil {
 		maxAge = min(self.cfg.Archive, 7*24*time.Hour)
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/internal/copies"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/node/members"
@@ -16,12 +17,12 @@ type tuner struct {
 	copies  *copies.Gate
 	members *members.Members
 	link    *link
-	syncer  *syncer
+	syncer  *catchup.Syncer
 
 	peers int // topic peers at the start of the current attempt
 }
 
-func newTuner(self identity, m memory, l *link, s *syncer) *tuner {
+func newTuner(self identity, m memory, l *link, s *catchup.Syncer) *tuner {
 	return &tuner{
 		identity: self,
 		engine:   m.engine,
@@ -61,17 +62,8 @@ func (p *tuner) endAttempt(attempt consensus.Attempt, fetch *fetchResult) {
 
 	// If the round has another attempt, the observer requests the certificates itself.
 	if pace.Missed && p.currentRound() != attempt.Round {
-		p.syncer.requestMissed(missedRound{round: attempt.Round, peerCount: p.syncPeerCount(next)})
+		p.syncer.RequestMissed(attempt.Round, next)
 	}
-}
-
-// syncPeerCount returns how many peers to query for a missed round. On an overloaded machine, three requests
-// would delay the next round too.
-func (p *tuner) syncPeerCount(l consensus.Load) int {
-	if l.LeavesOut(len(p.policy.Pairs)) {
-		return syncPeersOverloaded
-	}
-	return syncPeersAfterMiss
 }
 
 func (p *tuner) logChange(before, next consensus.Load) {

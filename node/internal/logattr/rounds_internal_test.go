@@ -1,4 +1,4 @@
-package node
+package logattr
 
 import (
 	"log/slog"
@@ -9,7 +9,7 @@ import (
 // Programs parse the JSON log, so it keeps the first release's format. The text log is for people.
 func TestLoggedRoundHasTimeZoneOnlyInTextLog(t *testing.T) {
 	t.Parallel()
-	const round = loggedRound(1798047600)
+	const round = Round(1798047600)
 	var log strings.Builder
 	slog.New(slog.NewJSONHandler(&log, nil)).Info("", "round", round)
 	slog.New(slog.NewTextHandler(&log, nil)).Info("", "round", round)

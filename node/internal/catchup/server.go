@@ -1,4 +1,4 @@
-package node
+package catchup
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
-// syncServer serves peers' sync requests from the journal.
-type syncServer struct {
+// server serves peers' sync requests from the journal.
+type server struct {
 	policy  consensus.Policy
 	journal *store.Journal
 }
@@ -32,26 +32,27 @@ const (
 
 func syncProtocol(network string) string { return global.Topic(network, "sync") }
 
-// syncService returns the gossip service that routes sync requests to a syncServer.
-func syncService(policy consensus.Policy, journal *store.Journal) gossip.ServeConfig {
-	server := &syncServer{policy: policy, journal: journal}
+// Service returns the gossip service that serves peers' requests from the journal. For an invalid request, its
+// handler's error wraps consensus.ErrRejected.
+func Service(policy consensus.Policy, journal *store.Journal) gossip.ServeConfig {
+	s := &server{policy: policy, journal: journal}
 	return gossip.ServeConfig{
 		Protocol:    syncProtocol(policy.Network),
 		MaxRequest:  consensus.WireSize(consensus.MaxWant),
 		MaxResponse: consensus.WireSize(consensus.MaxFound),
-		Handler:     server.serveWant,
+		Handler:     s.serveWant,
 	}
 }
 
 // serveWant returns a Found with the certificates that the requester is missing, oldest first (rule 7.1).
 // The requester can't say which rounds between its own it has, so it gets only the newest of those, at the end.
-func (s *syncServer) serveWant(ctx context.Context, _ peer.ID, request []byte) ([]byte, error) {
+func (s *server) serveWant(ctx context.Context, _ peer.ID, request []byte) ([]byte, error) {
 	want, err := consensus.ReadWant(request)
 	if err != nil {
-		return nil, blameSender(err)
+		return nil, err
 	}
 	from := max(want.From, want.Until-min(want.Until, maxServed))
-	entries, err := s.journal.Index(ctx, from, lastSecond(want.Until, want.Interval))
+	entries, err := s.journal.Index(ctx, from, LastSecond(want.Until, want.Interval))
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +78,7 @@ func (s *syncServer) serveWant(ctx context.Context, _ peer.ID, request []byte) (
 
 // stillCounts reports whether a requester with this node's roster would accept a certificate. It excludes
 // certificates accepted under a smaller quorum, or under a roster with additional members (rule 7.1).
-func (s *syncServer) stillCounts(entry store.Entry) bool {
+func (s *server) stillCounts(entry store.Entry) bool {
 	then := past.FromJournal(*entry.Term)
 	term := s.policy.In(entry.Round)
 	return then.Satisfies(term) && len(then.Without(term)) == 0

@@ -1,0 +1,274 @@
+// Package catchup fetches the certificates that a node missed from its peers, and serves their requests in turn.
+// See rules 7.1 to 7.5 in docs/internals/protocol.md.
+package catchup
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"golang.org/x/time/rate"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
+)
+
+// Peers is a node's connection to the other nodes.
+type Peers interface {
+	// TopicPeers returns the connected gossip nodes. The caller may modify the slice.
+	TopicPeers() []peer.ID
+	// AddressOf returns a peer's signer address, or zero if it has none.
+	AddressOf(id peer.ID) signing.Address
+	// Request sends a request to one of a peer's services, and returns the response.
+	Request(ctx context.Context, id peer.ID, protocol string, request []byte) ([]byte, error)
+	// Penalize lowers the score of a peer that sent an invalid response.
+	Penalize(id peer.ID)
+}
+
+// Keeper writes certificates to the journal.
+type Keeper interface {
+	// KeepFetched writes verified certificates, and returns how many were new.
+	KeepFetched(ctx context.Context, list []*consensus.Certificate) (int, error)
+	// Err returns why the journal isn't writable, or nil.
+	Err() error
+}
+
+// Config holds a Syncer's settings and dependencies.
+type Config struct {
+	Policy consensus.Policy
+	Self   signing.Address
+	// HasBootstrap is whether GP_BOOTSTRAPADDR is set, which means that the node isn't alone in an open network.
+	HasBootstrap bool
+	// Since is the round that the first catch-up with each peer goes back to.
+	Since consensus.Round
+
+	Peers   Peers
+	Engine  *consensus.Engine // verifies certificates
+	Journal *store.Journal    // only read
+	Keeper  Keeper
+	Now     func() time.Time
+	Log     *slog.Logger
+	// Synced is called after each request, with the number of new certificates.
+	Synced func(fetched int, err error)
+}
+
+// Syncer fetches missed certificates from peers and hands them to the keeper. It is safe for concurrent use.
+type Syncer struct {
+	Config
+	missed        chan missedRound // capacity 1
+	syncRequested atomic.Bool      // set by SyncAllSoon
+	busy          sync.Map         // the peers that are reserved
+
+	compared       atomic.Pointer[comparisons]
+	finalityWanted atomic.Bool // set by ConfirmSoon
+}
+
+// Rule 7.4: a node queries two newly connected peers, one peer every minute, and two peers before each later
+// attempt. After a round whose last attempt ended without its certificate, it queries three peers, or one if
+// it is observing its pairs in rotation. It prefers members.
+const (
+	syncInterval        = time.Minute
+	syncPeers           = 2
+	syncPeersAfterMiss  = 3
+	syncPeersOverloaded = 1
+	// peerPoll is how often the syncer looks for new peers.
+	peerPoll = 3 * time.Second
+	// syncPage is the number of old rounds that a routine catch-up compares at a time. It covers a whole day if rounds
+	// last five minutes or more.
+	syncPage = 300
+	// maxCompared limits the peers whose last catch-up is remembered.
+	maxCompared = 256
+)
+
+// New returns a Syncer. Call Run to start it.
+func New(cfg Config) *Syncer {
+	s := &Syncer{Config: cfg, missed: make(chan missedRound, 1)}
+	s.compared.Store(newComparisons(cfg.Since))
+	return s
+}
+
+func (s *Syncer) currentTerm() roster.Term { return s.Policy.At(s.Now()) }
+
+// Run requests missed certificates from peers until ctx is canceled.
+//
+// A catch-up covers the rounds since the last one with the same peer, which repairs an outage or a partition at once.
+// Other gaps are rare, so the routine catch-ups search the older rounds one page at a time (rule 7.4).
+func (s *Syncer) Run(ctx context.Context) {
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	requests.Go(func() { s.fetchMissed(ctx) })
+	newcomers := rate.NewLimiter(rate.Every(syncInterval/syncPeers), syncPeers)
+	lastSync, lastWitnesses, page := time.Now(), time.Now(), 0
+	var before []peer.ID
+	for global.Wait(ctx, global.UntilTick(peerPoll)) {
+		peers := s.syncCandidates()
+		syncRequested := s.syncRequested.Swap(false)
+		requested := 0 // how many peers to query
+		if syncRequested {
+			s.compared.Store(newComparisons(0)) // a catch-up in flight updates the old one
+			requested = syncPeers
+		}
+		if time.Since(lastWitnesses) >= syncInterval && s.finalityWanted.Swap(false) {
+			requested = max(requested, s.WitnessesNeeded())
+			lastWitnesses = time.Now()
+		}
+		for i, id := range peers {
+			isRequested := i < requested
+			isNew := !slices.Contains(before, id)
+			takeNewcomer := isNew && newcomers.Allow()
+			isDue := time.Since(lastSync) >= syncInterval // true for the first peer at most
+			if !isRequested && !takeNewcomer && !isDue {
+				continue
+			}
+			lastSync = time.Now()
+			c, counter := s.compared.Load(), page
+			requests.Go(func() { s.catchUp(ctx, id, c, counter) })
+			if isDue {
+				page++
+			}
+		}
+		before = peers
+	}
+}
+
+// comparisons holds the start of the last successful catch-up with each peer.
+type comparisons struct {
+	byPeer    *lru.Cache[peer.ID, moment]
+	otherwise consensus.Round // for all other peers
+}
+
+// moment is a reading of both clocks, so that it stays usable after the wall clock is set back.
+type moment struct{ wall, monotonic time.Time }
+
+func newComparisons(otherwise consensus.Round) *comparisons {
+	byPeer, _ := lru.New[peer.ID, moment](maxCompared) // only fails for a size below 1
+	return &comparisons{byPeer: byPeer, otherwise: otherwise}
+}
+
+// missedRound is a round that ended without a certificate.
+type missedRound struct {
+	round     consensus.Round
+	peerCount int // how many peers to query
+}
+
+// RequestMissed queues a request for a round that ended without a certificate, unless one is already queued.
+// Peers may have the certificate without having forwarded its messages.
+func (s *Syncer) RequestMissed(round consensus.Round, load consensus.Load) {
+	missed := missedRound{round: round, peerCount: syncPeersAfterMiss}
+	if load.LeavesOut(len(s.Policy.Pairs)) { // three requests would delay the next round too
+		missed.peerCount = syncPeersOverloaded
+	}
+	select {
+	case s.missed <- missed:
+	default:
+	}
+}
+
+// fetchMissed serves the queue of RequestMissed until ctx is canceled.
+func (s *Syncer) fetchMissed(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case missed := <-s.missed:
+			fetchCtx, cancel := context.WithTimeout(ctx, s.Policy.Interval/2)
+			s.fetchRoundFrom(fetchCtx, missed.round, missed.peerCount)
+			cancel()
+		}
+	}
+}
+
+// SyncAllSoon makes Run forget its earlier catch-ups, and query two peers in its next pass.
+func (s *Syncer) SyncAllSoon() { s.syncRequested.Store(true) }
+
+// syncCandidates returns the topic peers in random order, members first.
+func (s *Syncer) syncCandidates() []peer.ID {
+	peers := s.Peers.TopicPeers()
+	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
+	term := s.currentTerm()
+	var members, others []peer.ID
+	for _, id := range peers {
+		if term.Has(s.Peers.AddressOf(id)) {
+			members = append(members, id)
+		} else {
+			others = append(others, id)
+		}
+	}
+	return append(members, others...)
+}
+
+// catchUp requests the missing certificates of the newest page, of the rounds since the last catch-up with the peer,
+// and of one older page, which the counter selects in rotation. A gap in that page is unlikely to be the only one, so it
+// then requests everything. The newest page goes first, so that a peer that never responds costs little.
+func (s *Syncer) catchUp(ctx context.Context, id peer.ID, compared *comparisons, counter int) {
+	if !s.reserveWhenFree(ctx, id) {
+		s.Log.Debug("catch-up skipped because the peer is busy", "peer", id)
+		return
+	}
+	defer s.release(id)
+
+	began := moment{wall: s.Now(), monotonic: time.Now()}
+	now, step := s.Policy.RoundAt(began.wall), consensus.Round(s.Policy.Interval/time.Second)
+	oldest, length := s.Policy.WantFrom(now), syncPage*step
+	pageBefore := func(r consensus.Round) consensus.Round { return max(oldest+length, r-r%step) - length }
+	recent := pageBefore(now)
+	if _, ok := s.fetchRange(ctx, id, recent, now); !ok {
+		return
+	}
+	if recent == oldest {
+		compared.byPeer.Add(id, began)
+		return
+	}
+	since := compared.otherwise
+	if last, found := compared.byPeer.Get(id); found {
+		since = s.Policy.RoundAt(last.wall)
+	}
+	if since > now { // the clock was set back
+		since = 0
+	}
+	if since < recent+length/2 { // the rounds just before since may have reached the peer later
+		if _, ok := s.fetchRange(ctx, id, pageBefore(since), recent); !ok {
+			return
+		}
+	}
+	pages := (recent - oldest + length - 1) / length
+	until := recent - consensus.Round(counter)%pages*length
+	fetched, ok := s.fetchRange(ctx, id, pageBefore(until), until)
+	if fetched > 0 {
+		_, ok = s.fetchRange(ctx, id, oldest, recent)
+	}
+	if ok {
+		compared.byPeer.Add(id, began)
+	}
+}
+
+// FetchRound requests one round's certificates from two peers, and waits until they respond or ctx is done.
+// It skips busy peers, because waiting for them would delay the node's observation.
+func (s *Syncer) FetchRound(ctx context.Context, round consensus.Round) {
+	s.fetchRoundFrom(ctx, round, syncPeers)
+}
+
+// fetchRoundFrom is FetchRound for count peers.
+func (s *Syncer) fetchRoundFrom(ctx context.Context, round consensus.Round, count int) {
+	var requests sync.WaitGroup
+	peers := s.syncCandidates()
+	for _, id := range peers[:min(count, len(peers))] {
+		if !s.reserve(id) {
+			continue
+		}
+		requests.Go(func() {
+			defer s.release(id)
+			s.syncWithPeer(ctx, id, &s.Policy, round, round)
+		})
+	}
+	requests.Wait()
+}

@@ -1,0 +1,219 @@
+package catchup
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+)
+
+// firstPass is long enough for the syncer to query its new peers.
+const firstPass = peerPoll + time.Second
+
+func TestStartingNodeFetchesTheLastDay(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(_ *testing.T, n *testNetwork) {
+		n.connect(n.Roster[1], n.signed(time.Minute), n.signed(23*time.Hour), n.signed(25*time.Hour))
+		n.runFor(firstPass)
+		n.wantKept(2)
+	})
+}
+
+func TestHangingPeerDoesNotDelayTheOthers(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(_ *testing.T, n *testNetwork) {
+		n.connect(n.Roster[1]).respond = hang
+		n.connect(n.Roster[2], n.signed(time.Minute))
+		n.runFor(firstPass)
+		n.wantKept(1)
+	})
+}
+
+// The peer gets an old certificate after the first catch-up. Later ones compare only one old page each.
+func TestRoutineCatchUpsFindAnOldGap(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		p := n.connect(n.Roster[1])
+		n.runFor(firstPass)
+		p.keep(t, n.signed(22*time.Hour))
+		n.runFor(firstPass)
+		n.wantKept(0)
+		n.runFor(5 * syncInterval)
+		n.wantKept(1)
+	})
+}
+
+func TestSyncAllSoonFindsAnOldGapAtOnce(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		p := n.connect(n.Roster[1])
+		n.runFor(firstPass)
+		p.keep(t, n.signed(22*time.Hour))
+		n.syncer.SyncAllSoon()
+		n.runFor(firstPass)
+		n.wantKept(1)
+	})
+}
+
+func TestRoundsOfAnEarlierIntervalAreFetched(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		p := n.connect(n.Roster[1])
+		n.Interval = 40 * time.Second
+		for i := range 6 {
+			p.keep(t, n.signed(time.Hour+time.Duration(i)*n.Interval))
+		}
+		n.runFor(firstPass)
+		n.wantKept(6)
+	})
+}
+
+func TestForgedCertificateInvalidatesTheResponse(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		valid, forged := n.signed(2*time.Minute), n.signed(time.Minute)
+		for i := range forged.Attestations {
+			forged.Attestations[i].Signature = signing.Signature{}
+		}
+		p := n.connect(n.Roster[1])
+		p.respond = func(context.Context, peer.ID, []byte) ([]byte, error) { return foundWith(valid, forged) }
+		n.runFor(firstPass)
+		n.wantKept(0)
+		if got := p.penalties.Load(); got != 1 {
+			t.Errorf("the peer got %d penalties, want 1", got)
+		}
+	})
+}
+
+func TestMissedRoundIsRequestedFromThreeMembers(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		missed := n.signed(time.Minute)
+		outsider := n.connect(signing.Address{1})
+		for _, member := range n.Roster[1:] {
+			n.connect(member, missed)
+		}
+		n.syncer.RequestMissed(missed.Round, consensus.Load{})
+		n.runFor(time.Second)
+		n.wantKept(1)
+		var requests int32
+		for _, p := range n.peers {
+			requests += p.requests.Load()
+		}
+		if requests != 3 || outsider.requests.Load() != 0 {
+			t.Errorf("got %d requests, %d of them to a non-member; want 3 and 0", requests, outsider.requests.Load())
+		}
+	})
+}
+
+// With only one member queried, the other three could have signed a price that this node has never seen.
+func TestCaughtUpNeedsEnoughMembersAndAJournal(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		want := func(situation string, want bool) {
+			t.Helper()
+			if at := n.syncer.CaughtUp(); at.IsZero() == want {
+				t.Errorf("%s: CaughtUp = %v, want a time: %t", situation, at, want)
+			}
+		}
+		n.connect(n.Roster[1])
+		n.connect(signing.Address{1})
+		n.runFor(firstPass)
+		want("a member and a non-member", false)
+		n.connect(n.Roster[2])
+		n.runFor(firstPass)
+		want("two members", true)
+		n.own.fault = errors.New("disk is full")
+		want("journal failure", false)
+	})
+}
+
+func TestFirstSignedNeedsOneCertificateOrEnoughMembers(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		old := n.signed(30 * time.Hour)
+		want := func(situation string, round consensus.Round, fails bool) {
+			t.Helper()
+			got, err := n.syncer.FirstSigned(t.Context(), old.Round-3600, old.Round+3600)
+			if got != round || (err != nil) != fails {
+				t.Errorf("%s: FirstSigned = %d, %v; want %d and an error: %t", situation, got, err, round, fails)
+			}
+		}
+		n.connect(n.Roster[1])
+		want("one member has nothing", 0, true)
+		n.connect(n.Roster[2])
+		want("two members have nothing", 0, false)
+		n.connect(signing.Address{1}, old)
+		want("a non-member has a certificate", old.Round, false)
+		n.wantKept(0)
+	})
+}
+
+// A machine starts with a clock that is 9 h ahead, and the node fetches what it missed. Then NTP sets the
+// clock right. The price must not wait for those 9 h.
+func TestFetchedPriceIsDueAfterClockIsSetBack(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		n.connect(n.Roster[1], n.signed(time.Hour))
+		n.syncer.Now = func() time.Time { return time.Now().Add(9 * time.Hour) }
+		n.runFor(firstPass)
+		if due, err := n.own.journal.DuePrices(t.Context(), time.Now(), 0, 1); err != nil || len(due) != 1 {
+			t.Errorf("DuePrices returned %d certificates, %v; want 1", len(due), err)
+		}
+	})
+}
+
+// A truncated response has nothing new if another peer delivers its certificates first. The catch-up must still fetch
+// the rest, because its success makes answers final.
+func TestOvertakenCatchUpFetchesTheRest(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		first, second := n.signed(2*time.Minute), n.signed(time.Minute)
+		slow := n.connect(n.Roster[1], first, second)
+		serve := slow.respond
+		slow.respond = func(context.Context, peer.ID, []byte) ([]byte, error) {
+			slow.respond = serve
+			n.own.keep(t, first) // from the faster peer
+			return foundWith(first)
+		}
+		if fetched, ok := n.syncer.fetchRange(t.Context(), slow.id, first.Round, second.Round); fetched != 1 || !ok {
+			t.Errorf("got %d new certificates and success %t, want 1 and true", fetched, ok)
+		}
+	})
+}
+
+// Catch-ups must neither pile up behind a slow peer nor delay a shutdown.
+func TestWaitForBusyPeerIsBounded(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		busyFor, stopAfter, wantWait time.Duration
+		want                         bool
+	}{
+		"short request": {busyFor: 950 * time.Millisecond, stopAfter: time.Hour, wantWait: time.Second, want: true},
+		"slow peer":     {busyFor: time.Hour, stopAfter: time.Hour, wantWait: busyPatience},
+		"shutdown":      {busyFor: time.Hour, stopAfter: time.Second, wantWait: time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), test.stopAfter)
+				defer cancel()
+				s, began := new(Syncer), time.Now()
+				s.reserve("peer")
+				response := time.AfterFunc(test.busyFor, func() { s.release("peer") })
+				defer response.Stop()
+
+				got := s.reserveWhenFree(ctx, "peer")
+				if waited := time.Since(began); got != test.want || waited != test.wantWait {
+					t.Errorf("got %t after %v, want %t after %v", got, waited, test.want, test.wantWait)
+				}
+			})
+		})
+	}
+}
