@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/internal/logattr"
+	"github.com/gossip-price/gossip-price/node/internal/metrics"
 	"github.com/gossip-price/gossip-price/node/internal/offline"
 )
 
@@ -69,11 +70,11 @@ func (a *announcer) announceObserved(f fetchResult) (missing []price.Pair) {
 	if len(halted) > before {
 		a.log.Info("sources report a halt", "pairs", health.Named(halted, ", "), "round_time", logattr.RoundTime(f.attempt.Round))
 	}
-	a.metrics.recordPairs(stepFetched, f.attempt.Round, halted)
+	a.metrics.RecordPairs(metrics.Fetched, f.attempt.Round, halted)
 	a.recordNotDue(f.attempt.Round, halted)
 
 	if len(f.quotes) > 0 || len(result.Missing) == 0 {
-		a.metrics.countFetch(f.attempt.Round, f.quotes, f.took)
+		a.metrics.CountFetch(f.attempt.Round, f.quotes, f.took)
 	}
 	if len(f.quotes) > 0 {
 		a.emit(Event{Kind: Observed, Attempt: f.attempt, Quotes: f.quotes})
@@ -94,7 +95,7 @@ func (a *announcer) announceEnded(attempts []consensus.AttemptState) {
 	a.history.Ended(attempts)
 	for _, attempt := range attempts {
 		for _, observation := range attempt.Observations {
-			a.metrics.countObservation(observation.Observer)
+			a.metrics.CountObservation(observation.Observer)
 		}
 		var quiet []price.Pair
 		for _, q := range attempt.Quiet {
@@ -113,8 +114,8 @@ func (a *announcer) recordNotDue(round consensus.Round, pairs []price.Pair) {
 		isStored, known := a.history.LatestStored(pair)
 		return known && !isStored
 	}
-	a.metrics.recordPairs(stepVerified, round, pairs)
-	a.metrics.recordPairs(stepStored, round, slices.DeleteFunc(slices.Clone(pairs), isPending))
+	a.metrics.RecordPairs(metrics.Verified, round, pairs)
+	a.metrics.RecordPairs(metrics.Stored, round, slices.DeleteFunc(slices.Clone(pairs), isPending))
 }
 
 // announceFetched records certificates that were fetched from peers and written to the journal. It doesn't
@@ -131,7 +132,7 @@ func (a *announcer) announceSigned(kept, witnessed []*consensus.Certificate) {
 	defer a.certifying.Unlock()
 	a.history.Certified(kept)
 	for _, c := range kept {
-		a.metrics.countCertificate(c)
+		a.metrics.CountCertificate(c)
 		sameRoot := func(other *consensus.Certificate) bool { return other.Root == c.Root }
 		if slices.ContainsFunc(witnessed, sameRoot) {
 			a.announceQuorum(c)
@@ -149,7 +150,7 @@ func (a *announcer) announceSigned(kept, witnessed []*consensus.Certificate) {
 func (a *announcer) announceQuorum(c *consensus.Certificate) {
 	start, _, _ := a.policy.Times(c.Attempt)
 	took := max(0, c.Completed.Sub(start))
-	a.metrics.quorumSeconds.Observe(took.Seconds())
+	a.metrics.TimeQuorum(took)
 	log := a.log.With("round", logattr.Round(c.Round), "round_time", logattr.RoundTime(c.Round))
 	if len(c.Pairs) == 1 {
 		log.Info("price signed", "pair", c.Pairs[0], "price", c.Answer(c.Pairs[0]).Price,
@@ -175,7 +176,7 @@ func (a *announcer) announceStored(found, written []store.Outcome) {
 	a.announceRows(writtenRows)
 	for i := range writtenRows {
 		waited := a.now().Sub(writtenRows[i].LastSignedTime.Time)
-		a.metrics.storeSeconds.Observe(max(0, waited).Seconds())
+		a.metrics.TimeStore(max(0, waited))
 	}
 }
 
@@ -195,7 +196,7 @@ func (a *announcer) announceRows(rows []consensus.Row) {
 	if len(rows) == 0 {
 		return
 	}
-	a.metrics.countStored(rows)
+	a.metrics.CountStored(rows)
 	for i := range rows {
 		a.feed.Stored(rows[i], signing.Address{})
 	}

@@ -142,7 +142,7 @@ func (i *identity) rosterErr() error {
 // applyRoster notifies the node's components that the roster file has changed.
 func (n *Node) applyRoster() {
 	n.link.network.Search() // look for newly admitted members
-	n.metrics.labelMembers(n.policy.Admitted(n.now()))
+	n.metrics.LabelMembers(n.policy.Admitted(n.now()))
 	global.Notify(n.heartbeater.wake)
 	global.Notify(n.rosterChanged)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/internal/margin"
+	"github.com/gossip-price/gossip-price/node/internal/metrics"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -62,7 +63,7 @@ func (m *monitor) startChecks(complete func(*health.Snapshot), registerer promet
 	}, m.now, m.cfg.Bootstrap)
 	m.board.Look()
 	if registerer != nil {
-		registerer.MustRegister(checkCollector(m.board))
+		registerer.MustRegister(metrics.CheckCollector(m.board))
 	}
 	for _, check := range health.FromSettingsAt(m.now(), m.policy, m.Address(), m.cfg.Bootstrap) {
 		if check.State != health.OK {

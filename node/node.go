@@ -30,7 +30,9 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/internal/gaps"
+	"github.com/gossip-price/gossip-price/node/internal/metrics"
 	"github.com/gossip-price/gossip-price/node/internal/writer"
+	"github.com/gossip-price/gossip-price/node/members"
 )
 
 // Parts holds a node's dependencies. Log and Now are required. Any other field that is nil is either derived
@@ -101,10 +103,17 @@ func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 		return nil, errors.Join(err, opened.closeAll())
 	}
 	n.excused.Store(uint64(excuseStart(ctx, n.identity, n.journal)))
-	n.Board = n.monitor.startChecks(n.completeSnapshot, n.metrics)
+	n.Board = n.monitor.startChecks(n.completeSnapshot, parts.Metrics)
 	n.reportFitness(n.Ready())
 	n.page = dashboard.New(n, parts.Version)
-	n.registerCollectors()
+	n.metrics.Watch(metrics.Node{
+		Checks:     n.Board,
+		Gossip:     n.link.network,
+		History:    n.history,
+		Writer:     n.writer,
+		TopicPeers: n.link.TopicPeers,
+		Survey:     func() members.Network { return n.monitor.network(shareTime) },
+	})
 	return n, nil
 }
 
@@ -196,7 +205,7 @@ func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keep
 		Keeper:       k,
 		Now:          self.now,
 		Log:          self.log,
-		Synced:       m.metrics.countSync,
+		Synced:       m.metrics.CountSync,
 	})
 }
 

@@ -33,7 +33,7 @@ func openSource(ctx context.Context, self identity, m memory, series *store.Seri
 	}
 	market := Market(self.cfg, self.now, func(name string, answers int, err error) {
 		self.log.Debug("source queried", "source", name, "answers", answers, "err", err)
-		m.metrics.countRequest(name, answers, err)
+		m.metrics.CountRequest(name, answers, err)
 		m.lastFetch.recordRequest(name, err)
 	})
 	if self.cfg.Feeds != nil { // otherwise no pair can be halted

@@ -16,7 +16,9 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/internal/copies"
 	"github.com/gossip-price/gossip-price/node/internal/load"
+	"github.com/gossip-price/gossip-price/node/internal/metrics"
 	"github.com/gossip-price/gossip-price/node/internal/past"
+	"github.com/gossip-price/gossip-price/node/internal/remotekey"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -38,7 +40,7 @@ type memory struct {
 	history       *history.History
 	lastFetch     *fetchStatus
 	feed          *api.Feed
-	metrics       *metrics
+	metrics       *metrics.Metrics
 	restored      consensus.Round // the newest round in the journal at startup, or 0; never changes
 }
 
@@ -102,6 +104,20 @@ func restoreMemory(
 		m.history.Stored(storedPrices(kept))
 	}
 	return m, nil
+}
+
+// newMetrics creates the node's metrics. r may be nil.
+func newMetrics(self identity, r prometheus.Registerer) *metrics.Metrics {
+	if r != nil {
+		remotekey.Register(self.key, r)
+	}
+	return metrics.New(metrics.Config{
+		Settings:   self.cfg,
+		Policy:     self.policy,
+		Self:       self.Address(),
+		Now:        self.now,
+		Registerer: r,
+	})
 }
 
 // lastCertificates returns the newest certificates, followed by the latest certificate of each pair. Each

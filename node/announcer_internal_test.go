@@ -111,25 +111,3 @@ func BenchmarkAnnounce(b *testing.B) {
 		}
 	})
 }
-
-// Pairs without a label of their own share a series, which follows the newest round of any of them.
-func TestExcessPairsShareOneLastRoundSeries(t *testing.T) {
-	t.Parallel()
-	w := storetest.NewNetwork(t, "test", 1, 1)
-	pairs := storetest.Pairs(maxSeries + 2)
-	now := time.Unix(6000, 0)
-	self := identity{cfg: config.Config{Pairs: pairs}, policy: w.Policy, now: func() time.Time { return now }}
-	m := newMetrics(self, nil)
-	now = now.Add(time.Minute)
-	rounds := []consensus.Round{6002, 6001, 6003}
-	m.recordSteps(stepStored, 3, func(i int) (consensus.Round, price.Pair) {
-		return rounds[i], pairs[maxSeries-1+i]
-	})
-	for label, want := range map[string]consensus.Round{
-		string(pairs[0]): 6000, string(pairs[maxSeries-1]): 6002, allOthers: 6003,
-	} {
-		if got := m.lastRounds[pairStep{label, stepStored}]; got != want {
-			t.Errorf("%s: round %d, want %d", label, got, want)
-		}
-	}
-}

@@ -1,4 +1,6 @@
-package node
+// Package metrics defines a node's Prometheus metrics. metrics.go counts events as they happen, and scrape.go reads the
+// node's state at each scrape.
+package metrics
 
 import (
 	"cmp"
@@ -11,9 +13,9 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
-	"github.com/gossip-price/gossip-price/node/internal/remotekey"
 )
 
 const (
@@ -24,17 +26,31 @@ const (
 	allOthers = "all"
 )
 
-// Values of the step label: the stages that a price passes through.
+// Step is a stage that a price passes through.
+type Step string
+
+// Values of the step label.
 const (
-	stepFetched  = "fetched"
-	stepVerified = "verified"
-	stepStored   = "stored"
+	Fetched  Step = "fetched"
+	Verified Step = "verified"
+	Stored   Step = "stored"
 )
 
-// metrics holds a node's counters and histograms. Every series is created at startup, so that rate() doesn't
-// miss the first event. Metrics computed at scrape time are in scrape.go.
-type metrics struct {
-	prometheus.Registerer
+// Config describes the node that is measured.
+type Config struct {
+	Settings config.Config
+	Policy   consensus.Policy
+	Self     signing.Address
+	Now      func() time.Time
+	// Registerer may be nil, in which case the metrics are collected but not exposed.
+	Registerer prometheus.Registerer
+}
+
+// Metrics holds a node's counters and histograms. Every series is created at startup, so that rate() doesn't
+// miss the first event. It is safe for concurrent use.
+type Metrics struct {
+	settings   config.Config
+	registerer prometheus.Registerer
 	now        func() time.Time
 	started    time.Time
 	policy     *consensus.Policy
@@ -69,26 +85,27 @@ type lastRequests struct {
 // pairStep identifies a series by pair label and step.
 type pairStep struct {
 	pair string
-	step string
+	step Step
 }
 
-// newMetrics registers a node's metrics. With a nil registerer, they are collected but not exposed.
-func newMetrics(self identity, r prometheus.Registerer) *metrics {
+// New registers a node's counters and histograms.
+func New(cfg Config) *Metrics {
+	r := cfg.Registerer
 	if r == nil {
 		r = prometheus.NewRegistry()
 	}
-	remotekey.Register(self.key, r)
-	pairLabels := labelPairs(self.cfg.Pairs)
-	sources := self.cfg.Feeds.Names(self.cfg.Sources)
-	m := &metrics{
-		Registerer: r,
-		now:        self.now,
-		started:    self.now(),
-		policy:     &self.policy,
-		self:       self.Address(),
+	pairLabels := labelPairs(cfg.Settings.Pairs)
+	sources := cfg.Settings.Feeds.Names(cfg.Settings.Sources)
+	m := &Metrics{
+		settings:   cfg.Settings,
+		registerer: r,
+		now:        cfg.Now,
+		started:    cfg.Now(),
+		policy:     &cfg.Policy,
+		self:       cfg.Self,
 		pairLabels: pairLabels,
-		lastRounds: startRounds(self, pairLabels),
-		missed:     startMissed(self, pairLabels),
+		lastRounds: startRounds(cfg, pairLabels),
+		missed:     startMissed(cfg, pairLabels),
 		requests:   map[string]lastRequests{},
 
 		sourceAnswers: newCounters(r, "source_answers_total", "Prices returned by each source.",
@@ -118,7 +135,7 @@ func newMetrics(self identity, r prometheus.Registerer) *metrics {
 			"Time from a price's last signature until this node wrote its row.",
 			5, 10, 20, 30, 45, 60, 90, 120, 180, 300, 600, 3600, 6*3600, 24*3600),
 	}
-	m.labelMembers(self.policy.Admitted(self.now()))
+	m.LabelMembers(cfg.Policy.Admitted(cfg.Now()))
 	return m
 }
 
@@ -131,9 +148,9 @@ func labelPairs(pairs []price.Pair) map[price.Pair]string {
 	return labels
 }
 
-// labelMembers gives every member its own series, or none if there are more than maxSeries. It deletes the
+// LabelMembers gives every member its own series, or none if there are more than maxSeries. It deletes the
 // series of former members.
-func (m *metrics) labelMembers(members []signing.Address) {
+func (m *Metrics) LabelMembers(members []signing.Address) {
 	if len(members) > maxSeries {
 		members = nil
 	}
@@ -155,22 +172,22 @@ func (m *metrics) labelMembers(members []signing.Address) {
 }
 
 // startRounds initializes every pair and step to the node's start time, so that alerts count from startup.
-func startRounds(self identity, pairLabels map[price.Pair]string) map[pairStep]consensus.Round {
-	start := consensus.Round(self.now().Unix())
+func startRounds(cfg Config, pairLabels map[price.Pair]string) map[pairStep]consensus.Round {
+	start := consensus.Round(cfg.Now().Unix())
 	rounds := map[pairStep]consensus.Round{}
-	for _, pair := range self.cfg.Pairs {
+	for _, pair := range cfg.Settings.Pairs {
 		label := cmp.Or(pairLabels[pair], allOthers)
-		for _, step := range []string{stepFetched, stepVerified, stepStored} {
+		for _, step := range []Step{Fetched, Verified, Stored} {
 			rounds[pairStep{label, step}] = start
 		}
 	}
 	return rounds
 }
 
-func startMissed(self identity, pairLabels map[price.Pair]string) map[string]*missedRounds {
+func startMissed(cfg Config, pairLabels map[price.Pair]string) map[string]*missedRounds {
 	missed := map[string]*missedRounds{}
-	for _, pair := range self.cfg.Pairs {
-		missed[cmp.Or(pairLabels[pair], allOthers)] = newMissedRounds(&self.policy, self.now())
+	for _, pair := range cfg.Settings.Pairs {
+		missed[cmp.Or(pairLabels[pair], allOthers)] = newMissedRounds(&cfg.Policy, cfg.Now())
 	}
 	return missed
 }
@@ -203,8 +220,8 @@ func newHistogram(r prometheus.Registerer, name, help string, buckets ...float64
 	return promauto.With(r).NewHistogram(options)
 }
 
-// countRequest counts a request to a source.
-func (m *metrics) countRequest(name string, answers int, err error) {
+// CountRequest counts a request to a source.
+func (m *Metrics) CountRequest(name string, answers int, err error) {
 	m.sourceAnswers.WithLabelValues(name).Add(float64(answers))
 	isHalted := errors.Is(err, price.ErrHalted)
 	if err != nil && !isHalted {
@@ -223,15 +240,15 @@ func (m *metrics) countRequest(name string, answers int, err error) {
 }
 
 // isSilent reports whether a source returned only errors in the last round in which it was queried.
-func (m *metrics) isSilent(name string) bool {
+func (m *Metrics) isSilent(name string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	last := m.requests[name]
 	return last.failed != 0 && last.failed != last.answered
 }
 
-// countSync counts a request to a peer for missed certificates.
-func (m *metrics) countSync(fetched int, err error) {
+// CountSync counts a request to a peer for missed certificates.
+func (m *Metrics) CountSync(fetched int, err error) {
 	switch {
 	case err != nil:
 		m.syncs.WithLabelValues("failed").Inc()
@@ -243,13 +260,14 @@ func (m *metrics) countSync(fetched int, err error) {
 	}
 }
 
-func (m *metrics) countObservation(observer signing.Address) {
+// CountObservation counts a member's observation.
+func (m *Metrics) CountObservation(observer signing.Address) {
 	m.observations.WithLabelValues(m.memberLabel(observer)).Inc()
 }
 
-// countCertificate counts a certificate that was written to the journal.
-func (m *metrics) countCertificate(c *consensus.Certificate) {
-	m.recordPairs(stepVerified, c.Round, c.Pairs)
+// CountCertificate counts a certificate that was written to the journal.
+func (m *Metrics) CountCertificate(c *consensus.Certificate) {
+	m.RecordPairs(Verified, c.Round, c.Pairs)
 	prices := float64(len(c.Pairs))
 	m.steps.WithLabelValues("price_quorum").Add(prices)
 	if c.Proposer == m.self {
@@ -260,28 +278,35 @@ func (m *metrics) countCertificate(c *consensus.Certificate) {
 	}
 }
 
-func (m *metrics) countStored(rows []consensus.Row) {
+// TimeQuorum records how long an attempt took to produce a certificate.
+func (m *Metrics) TimeQuorum(took time.Duration) { m.quorumSeconds.Observe(took.Seconds()) }
+
+// TimeStore records how long after its last signature this node wrote a row.
+func (m *Metrics) TimeStore(took time.Duration) { m.storeSeconds.Observe(took.Seconds()) }
+
+// CountStored counts rows that this node saw in the database.
+func (m *Metrics) CountStored(rows []consensus.Row) {
 	m.steps.WithLabelValues("price_stored").Add(float64(len(rows)))
-	m.recordSteps(stepStored, len(rows), func(i int) (consensus.Round, price.Pair) {
+	m.recordSteps(Stored, len(rows), func(i int) (consensus.Round, price.Pair) {
 		return rows[i].Round(), rows[i].Pair
 	})
 }
 
-// countFetch counts a fetch that returned prices, or found every pair halted.
-func (m *metrics) countFetch(round consensus.Round, quotes []price.Quote, took time.Duration) {
+// CountFetch counts a fetch that returned prices, or found every pair halted.
+func (m *Metrics) CountFetch(round consensus.Round, quotes []price.Quote, took time.Duration) {
 	m.fetchSeconds.Observe(took.Seconds())
-	m.recordSteps(stepFetched, len(quotes), func(i int) (consensus.Round, price.Pair) {
+	m.recordSteps(Fetched, len(quotes), func(i int) (consensus.Round, price.Pair) {
 		return round, quotes[i].Pair
 	})
 }
 
-// recordPairs records that pairs reached a step in a round.
-func (m *metrics) recordPairs(step string, round consensus.Round, pairs []price.Pair) {
+// RecordPairs records that pairs reached a step in a round.
+func (m *Metrics) RecordPairs(step Step, round consensus.Round, pairs []price.Pair) {
 	m.recordSteps(step, len(pairs), func(i int) (consensus.Round, price.Pair) { return round, pairs[i] })
 }
 
 // recordSteps records that a number of prices reached a step. priceAt returns the round and pair of each.
-func (m *metrics) recordSteps(step string, prices int, priceAt func(i int) (consensus.Round, price.Pair)) {
+func (m *Metrics) recordSteps(step Step, prices int, priceAt func(i int) (consensus.Round, price.Pair)) {
 	now := m.now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -299,62 +324,21 @@ func (m *metrics) recordSteps(step string, prices int, priceAt func(i int) (cons
 
 // recordStep tracks the newest round in which a pair reached a step. Rounds can arrive out of order, for
 // example after a database outage. The caller holds m.mu.
-func (m *metrics) recordStep(series pairStep, round consensus.Round, now time.Time) {
+func (m *Metrics) recordStep(series pairStep, round consensus.Round, now time.Time) {
 	last := m.lastRounds[series]
 	// A round in the future means that the clock was set back.
 	if round > last || last.Start().After(now) {
 		m.lastRounds[series] = round
 	}
-	if missed := m.missed[series.pair]; missed != nil && series.step == stepVerified {
+	if missed := m.missed[series.pair]; missed != nil && series.step == Verified {
 		missed.recordPrice(round)
 	}
 }
 
-func (m *metrics) pairLabel(pair price.Pair) string { return cmp.Or(m.pairLabels[pair], allOthers) }
+func (m *Metrics) pairLabel(pair price.Pair) string { return cmp.Or(m.pairLabels[pair], allOthers) }
 
-func (m *metrics) memberLabel(member signing.Address) string {
+func (m *Metrics) memberLabel(member signing.Address) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return cmp.Or(m.memberLabels[member], allOthers)
-}
-
-const (
-	// joinTime is how long a node may need to find its peers after startup. Rounds that begin during that time
-	// aren't counted as missed, so a restart doesn't raise the counter.
-	joinTime = 30 * time.Second
-	// lateCertificate is how long, on top of GP_CLOCKSKEW, a certificate may arrive after its round ends.
-	lateCertificate = 5 * time.Second
-)
-
-// missedRounds counts the rounds in which a pair got no price. It needs no timer, because each price and each
-// scrape accounts for the gap since the last decided round.
-type missedRounds struct {
-	policy  *consensus.Policy
-	decided consensus.Round // the newest round that has a price, needs none, or was counted as missed
-	count   int64
-}
-
-func newMissedRounds(policy *consensus.Policy, now time.Time) *missedRounds {
-	return &missedRounds{policy: policy, decided: policy.RoundAt(now.Add(joinTime))}
-}
-
-// recordPrice records a round that has a certificate or needs none.
-func (m *missedRounds) recordPrice(round consensus.Round) {
-	m.countUntil(m.policy.RoundAt(round.Start().Add(-m.policy.Interval)))
-	m.decided = max(m.decided, round)
-}
-
-// total returns the number of finished rounds without a price.
-func (m *missedRounds) total(now time.Time) int64 {
-	m.decided = min(m.decided, m.policy.RoundAt(now.Add(joinTime))) // the clock may have been set back
-	m.countUntil(m.policy.RoundAt(now.Add(-m.policy.Interval - m.policy.ClockSkew - lateCertificate)))
-	return m.count
-}
-
-// countUntil counts every undecided round up to and including last as missed.
-func (m *missedRounds) countUntil(last consensus.Round) {
-	if last > m.decided {
-		m.count += int64(last.Start().Sub(m.decided.Start()) / m.policy.Interval)
-		m.decided = last
-	}
 }

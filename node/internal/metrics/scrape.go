@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"cmp"
@@ -7,10 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/writer"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -53,22 +56,40 @@ func (s scrape) add(kind prometheus.ValueType, name string, value float64, help 
 	s.out <- prometheus.MustNewConstMetric(description, kind, value, s.labelValues...)
 }
 
-// checkCollector exports the health check states of a gossip node or bootstrap node.
-func checkCollector(board *health.Board) collectorFunc {
+// CheckCollector exports the health check states of a gossip node or bootstrap node.
+func CheckCollector(board *health.Board) prometheus.Collector {
 	values := map[health.State]float64{health.OK: 0, health.Warning: 1, health.Failing: 2}
-	return func(s scrape) {
+	return collectorFunc(func(s scrape) {
 		for _, check := range board.Checks() {
 			s.with("name", check.Name).gauge("check", values[check.State],
 				"State of each health check: 0 ok, 1 warning, 2 failing (docs/reference/checks.md).")
 		}
-	}
+	})
 }
 
-func (n *Node) registerCollectors() {
-	n.metrics.MustRegister(
-		collectorFunc(n.metrics.readLastRounds),
-		collectorFunc(n.metrics.readMissedRounds),
-		collectorFunc(n.metrics.readStart),
+// Node holds the components that a scrape reads.
+type Node struct {
+	Checks     *health.Board
+	Gossip     *gossip.Network
+	History    *history.History
+	Writer     *writer.Writer
+	TopicPeers func() []peer.ID
+	Survey     func() members.Network
+}
+
+// nodeReader computes the metrics that depend on a node's components.
+type nodeReader struct {
+	*Metrics
+	Node
+}
+
+// Watch registers the metrics that are computed at scrape time. Call it once, when the node is assembled.
+func (m *Metrics) Watch(node Node) {
+	n := nodeReader{Metrics: m, Node: node}
+	m.registerer.MustRegister(
+		collectorFunc(m.readLastRounds),
+		collectorFunc(m.readMissedRounds),
+		collectorFunc(m.readStart),
 		collectorFunc(n.readSettings),
 		collectorFunc(n.readTraffic),
 		collectorFunc(n.readReadiness),
@@ -79,21 +100,21 @@ func (n *Node) registerCollectors() {
 	)
 }
 
-func (m *metrics) readLastRounds(s scrape) {
+func (m *Metrics) readLastRounds(s scrape) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	fetches := m.policy.Admits(m.self, m.now()) // a non-member has no use for prices
 	for series, round := range m.lastRounds {
-		if series.step == stepFetched && !fetches {
+		if series.step == Fetched && !fetches {
 			continue
 		}
-		s.with("pair", series.pair).with("step", series.step).gauge("last_round_timestamp_seconds", float64(round),
+		s.with("pair", series.pair).with("step", string(series.step)).gauge("last_round_timestamp_seconds", float64(round),
 			"Start of the latest round in which a pair was fetched, verified (signed by a quorum) or stored. "+
 				"Rounds that needed no update (GP_DEVIATIONTHRESHOLD or a halt) count too. Initially the node's start time.")
 	}
 }
 
-func (m *metrics) readMissedRounds(s scrape) {
+func (m *Metrics) readMissedRounds(s scrape) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for pair, missed := range m.missed {
@@ -104,29 +125,29 @@ func (m *metrics) readMissedRounds(s scrape) {
 }
 
 // readStart maps an instance to its member, so that NodeDown can inhibit MemberSilent.
-func (m *metrics) readStart(s scrape) {
+func (m *Metrics) readStart(s scrape) {
 	s.with("member", m.memberLabel(m.self)).gauge("start_timestamp_seconds", float64(m.started.Unix()),
 		"Start time of this node. The label identifies the member.")
 }
 
 // readSettings exports the settings that alert rules use as thresholds.
-func (n *Node) readSettings(s scrape) {
-	s.gauge("round_seconds", n.cfg.FetchPriceInterval.Seconds(),
+func (n nodeReader) readSettings(s scrape) {
+	s.gauge("round_seconds", n.settings.FetchPriceInterval.Seconds(),
 		"Round length (GP_FETCHPRICEINTERVAL).")
-	s.gauge("settle_seconds", n.cfg.SettlePeriod.Seconds(),
+	s.gauge("settle_seconds", n.settings.SettlePeriod.Seconds(),
 		"Delay between a price's last signature and its database write (GP_SETTLEPERIOD).")
-	s.gauge("flush_seconds", n.cfg.FlushInterval.Seconds(),
+	s.gauge("flush_seconds", n.settings.FlushInterval.Seconds(),
 		"Interval between database writes (GP_FLUSHINTERVAL).")
-	s.gauge("clock_skew_seconds", n.cfg.ClockSkew.Seconds(),
+	s.gauge("clock_skew_seconds", n.settings.ClockSkew.Seconds(),
 		"Maximum allowed clock difference between nodes (GP_CLOCKSKEW).")
-	s.gauge("roster_quorum", float64(n.currentTerm().Quorum),
+	s.gauge("roster_quorum", float64(n.policy.At(n.now()).Quorum),
 		"Signatures that a price needs in the current round.")
-	s.gauge("roster_members", float64(len(n.currentTerm().Members)),
+	s.gauge("roster_members", float64(len(n.policy.At(n.now()).Members)),
 		"Members in the current round (GP_SIGNERS), or 0 in an open network.")
 }
 
-func (n *Node) readTraffic(s scrape) {
-	network := n.link.network
+func (n nodeReader) readTraffic(s scrape) {
+	network := n.Gossip
 	counts := network.Counts()
 	for cause, count := range counts.Causes() {
 		s.with("cause", cause).counter("messages_total", float64(count),
@@ -138,7 +159,7 @@ func (n *Node) readTraffic(s scrape) {
 		"Peers banned for flooding or invalid messages.")
 	s.gauge("peer_score_lowest", network.LowestScore(),
 		"Lowest peer score. 0 is normal, and a peer is banned at -5.")
-	s.gauge("peers", float64(len(n.link.TopicPeers())),
+	s.gauge("peers", float64(len(n.TopicPeers())),
 		"Connected peers that subscribe to the gossip topics.")
 	for topic, count := range network.Meshes() {
 		s.with("topic", path.Base(topic)).gauge("mesh_peers", float64(count),
@@ -146,15 +167,15 @@ func (n *Node) readTraffic(s scrape) {
 	}
 }
 
-func (n *Node) readReadiness(s scrape) {
-	s.gauge("roster_grace", oneIf(n.InRosterGrace()),
+func (n nodeReader) readReadiness(s scrape) {
+	s.gauge("roster_grace", oneIf(n.Checks.InRosterGrace()),
 		"1 during the first hour after this node left the network or missed a roster change.")
-	s.gauge("ready", oneIf(len(n.Ready()) == 0),
+	s.gauge("ready", oneIf(len(n.Checks.Ready()) == 0),
 		"1 if no health check is failing, as reported by /readyz.")
 }
 
-func (n *Node) readOutbox(s scrape) {
-	writing := n.writer.State()
+func (n nodeReader) readOutbox(s scrape) {
+	writing := n.Writer.State()
 	var age time.Duration
 	if writing.Backlog.Waiting > 0 {
 		age = max(0, n.now().Sub(writing.Backlog.Since))
@@ -167,13 +188,13 @@ func (n *Node) readOutbox(s scrape) {
 		"Invalid rows that this node has found in the database.")
 }
 
-func (n *Node) readHalts(s scrape) {
+func (n nodeReader) readHalts(s scrape) {
 	halted := map[string]float64{}
 	for _, pair := range n.policy.Pairs[:min(len(n.policy.Pairs), maxSeries+1)] {
-		halted[n.metrics.pairLabel(pair)] = 0
+		halted[n.pairLabel(pair)] = 0
 	}
-	for _, halt := range n.history.Halts() {
-		halted[n.metrics.pairLabel(halt.Pair)]++
+	for _, halt := range n.History.Halts() {
+		halted[n.pairLabel(halt.Pair)]++
 	}
 	for label, count := range halted {
 		s.with("pair", label).gauge("halted", count,
@@ -181,14 +202,14 @@ func (n *Node) readHalts(s scrape) {
 	}
 }
 
-func (n *Node) readSources(s scrape) {
-	s.counter("disagreements_total", float64(n.history.Own().Disagreements),
+func (n nodeReader) readSources(s scrape) {
+	s.counter("disagreements_total", float64(n.History.Own().Disagreements),
 		"Prices observed by this node that were more than GP_MAXDEVIATION from a median that a quorum agreed on.")
 	states := map[string]history.SourceState{}
-	for _, state := range n.history.Sources() {
+	for _, state := range n.History.Sources() {
 		states[state.Source] = state
 	}
-	for _, name := range n.cfg.Feeds.Names(n.cfg.Sources) {
+	for _, name := range n.settings.Feeds.Names(n.settings.Sources) {
 		state := states[name]
 		of := s.with("source", name)
 		of.gauge("source_distance_ratio", float64(state.Distance)/1e6, // from ppm
@@ -197,7 +218,7 @@ func (n *Node) readSources(s scrape) {
 			"Consecutive rounds in which a source returned no price, or an outlier, for a pair.")
 		of.gauge("source_frozen", oneIf(state.Frozen != ""),
 			"1 if one of a source's prices has not changed for at least an hour and at least six rounds.")
-		of.gauge("source_silent", oneIf(n.metrics.isSilent(name) && state.Rounds > 0), // Rounds ignores halted pairs
+		of.gauge("source_silent", oneIf(n.isSilent(name) && state.Rounds > 0), // Rounds ignores halted pairs
 			"1 if every request to a source failed in the last round in which it was queried.")
 	}
 }
@@ -209,8 +230,8 @@ func oneIf(condition bool) float64 {
 	return 0
 }
 
-func (n *Node) readMembers(s scrape) {
-	network := n.monitor.network(shareTime)
+func (n nodeReader) readMembers(s scrape) {
+	network := n.Survey()
 	var offset float64
 	if network.Clock.Offset != nil {
 		offset = float64(*network.Clock.Offset) / 1000 // from milliseconds
@@ -235,7 +256,7 @@ func (n *Node) readMembers(s scrape) {
 	known := map[string]float64{}
 	alive := map[string]float64{}
 	for _, member := range network.Members {
-		label := n.metrics.memberLabel(member.Address)
+		label := n.memberLabel(member.Address)
 		known[label]++
 		if member.Alive {
 			alive[label]++
