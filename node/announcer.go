@@ -38,17 +38,17 @@ type Event struct {
 // announcer fans out the components' results to the history, metrics, event stream, log and Parts.Observe. It
 // makes no decisions, and is safe for concurrent use.
 type announcer struct {
-	identity
+	environment
 	memory
 	emit       func(Event)
 	certifying sync.Mutex // serializes announceSigned
 }
 
-func newAnnouncer(self identity, m memory, emit func(Event)) *announcer {
+func newAnnouncer(env environment, m memory, emit func(Event)) *announcer {
 	if emit == nil {
 		emit = func(Event) {}
 	}
-	return &announcer{identity: self, memory: m, emit: emit}
+	return &announcer{environment: env, memory: m, emit: emit}
 }
 
 // announceObserved records the result of a price fetch. It returns the sorted pairs that got no usable response.

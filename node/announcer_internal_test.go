@@ -37,18 +37,18 @@ func newAnnouncedRounds(tb testing.TB, sources int) *announcedRounds {
 	if err != nil || !slices.Contains(w.Roster, key.Address()) {
 		tb.Fatalf("key %s is not in the roster (error: %v), want a member", key.Address(), err)
 	}
-	self := identity{
+	env := environment{
 		cfg:    config.Config{Pairs: w.Pairs},
 		policy: w.Policy,
 		key:    key,
 		now:    func() time.Time { return r.round.Start() },
 		log:    slog.New(slog.DiscardHandler),
 	}
-	r.announcer = newAnnouncer(self, memory{
-		history:   history.NewWithClock(w.Policy, self.Address(), self.now),
-		lastFetch: &fetchStatus{log: self.log, synthetic: map[price.Pair]bool{}},
-		feed:      api.NewFeed(self.now(), func() bool { return false }),
-		metrics:   newMetrics(self, nil),
+	r.announcer = newAnnouncer(env, memory{
+		history:   history.NewWithClock(w.Policy, env.Address(), env.now),
+		lastFetch: &fetchStatus{log: env.log, synthetic: map[price.Pair]bool{}},
+		feed:      api.NewFeed(env.now(), func() bool { return false }),
+		metrics:   newMetrics(env, nil),
 	}, nil)
 	for odd := range r.quotes {
 		for _, pair := range r.pairs {

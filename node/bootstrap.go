@@ -20,7 +20,7 @@ import (
 // Bootstrap is a bootstrap node: a DHT server that gossip nodes use to discover each other. It doesn't fetch,
 // sign or store prices.
 type Bootstrap struct {
-	identity
+	environment
 	link    *link
 	monitor *monitor
 	opened  *closer
@@ -35,18 +35,18 @@ type Bootstrap struct {
 func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 	cfg.Bootstrap = true
 	opened := newCloser(parts.Host)
-	self, err := loadIdentity(context.Background(), cfg, parts)
+	env, err := loadEnvironment(context.Background(), cfg, parts)
 	if err != nil {
 		return nil, errors.Join(err, opened.closeAll())
 	}
-	link, err := joinNetwork(self, parts, opened, gossip.Config{})
+	link, err := joinNetwork(env, parts, opened, gossip.Config{})
 	if err != nil {
 		return nil, errors.Join(err, opened.closeAll())
 	}
 	// A bootstrap node receives no status heartbeats, so with a roster it would report every member as offline.
-	withoutRoster := members.New(consensus.Policy{Network: cfg.Network}, self.Address())
-	monitor := &monitor{identity: self, link: link, members: withoutRoster}
-	b := &Bootstrap{identity: self, link: link, monitor: monitor, opened: opened}
+	withoutRoster := members.New(consensus.Policy{Network: cfg.Network}, env.Address())
+	monitor := &monitor{environment: env, link: link, members: withoutRoster}
+	b := &Bootstrap{environment: env, link: link, monitor: monitor, opened: opened}
 	b.Board = monitor.startChecks(func(s *health.Snapshot) { s.Peers = len(link.network.Peers()) }, parts.Metrics)
 	b.page = dashboard.NewBootstrap(b, parts.Version, b.describe)
 	return b, nil

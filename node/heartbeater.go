@@ -18,7 +18,7 @@ import (
 
 // heartbeater publishes this node's status heartbeats.
 type heartbeater struct {
-	identity
+	environment
 	started  time.Time
 	version  string
 	settings map[string]string
@@ -26,7 +26,7 @@ type heartbeater struct {
 	history  *history.History
 	link     *link
 	writer   *writer.Writer
-	exchange *statusExchange
+	direct   *directDelivery
 	wake     chan struct{} // capacity 1; triggers an immediate heartbeat
 	// blockedBy holds the name of a failing check that keeps this node from signing, or "".
 	blockedBy atomic.Value
@@ -39,19 +39,19 @@ type heartbeater struct {
 const secondHeartbeat = 2 * time.Second
 
 func newHeartbeater(
-	self identity, m memory, l *link, w *writer.Writer, e *statusExchange, version string,
+	env environment, m memory, l *link, w *writer.Writer, d *directDelivery, version string,
 ) *heartbeater {
 	return &heartbeater{
-		identity: self,
-		started:  self.now(),
-		version:  version,
-		settings: sharedSettings(self.cfg),
-		members:  m.members,
-		history:  m.history,
-		link:     l,
-		writer:   w,
-		exchange: e,
-		wake:     make(chan struct{}, 1),
+		environment: env,
+		started:     env.now(),
+		version:     version,
+		settings:    sharedSettings(env.cfg),
+		members:     m.members,
+		history:     m.history,
+		link:        l,
+		writer:      w,
+		direct:      d,
+		wake:        make(chan struct{}, 1),
 	}
 }
 
@@ -103,7 +103,7 @@ func (h *heartbeater) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case heartbeat := <-h.exchange.forward:
+		case heartbeat := <-h.direct.forward:
 			h.link.publish(ctx, heartbeatMessage, heartbeat)
 			continue
 		case <-h.retry:
@@ -137,8 +137,8 @@ func (h *heartbeater) send(ctx context.Context) {
 	h.retry = nil
 	if signed := h.sign(); signed != nil {
 		h.link.publish(ctx, heartbeatMessage, signed)
-		if !h.exchange.send(ctx, h.link, signed) {
-			h.retry = time.After(exchangeRetry)
+		if !h.direct.send(ctx, h.link, signed) {
+			h.retry = time.After(directRetry)
 		}
 	}
 }
@@ -146,8 +146,8 @@ func (h *heartbeater) send(ctx context.Context) {
 // resend retries the direct delivery. It signs a new heartbeat, because receivers would mistake the age of the
 // old one for a clock offset.
 func (h *heartbeater) resend(ctx context.Context) {
-	if len(h.exchange.peers(h.link)) == 0 && h.policy.Admits(h.Address(), h.now()) {
-		h.retry = time.After(exchangeRetry)
+	if len(h.direct.peers(h.link)) == 0 && h.policy.Admits(h.Address(), h.now()) {
+		h.retry = time.After(directRetry)
 	} else {
 		h.send(ctx)
 	}

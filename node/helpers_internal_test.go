@@ -31,14 +31,14 @@ func newStore(t *testing.T) (prices store.Prices, path string) {
 	return prices, path
 }
 
-// testIdentity returns the identity of a node that follows the network without being a member.
-func testIdentity(t *testing.T, network *storetest.Network) identity {
+// testEnvironment returns the environment of a node that follows the network without being a member.
+func testEnvironment(t *testing.T, network *storetest.Network) environment {
 	t.Helper()
 	key, err := signing.GenerateKey()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return identity{
+	return environment{
 		policy: network.Policy,
 		key:    key,
 		now:    time.Now,

@@ -15,7 +15,7 @@ import (
 // janitor runs periodic maintenance off the critical path. It saves the known peers, prunes the journal and
 // checks the database user's privileges.
 type janitor struct {
-	identity
+	environment
 	stores
 	link *link
 
@@ -29,8 +29,8 @@ const (
 	maintenanceInterval = 10 * time.Minute
 )
 
-func newJanitor(self identity, s stores, l *link) *janitor {
-	return &janitor{identity: self, stores: s, link: l}
+func newJanitor(env environment, s stores, l *link) *janitor {
+	return &janitor{environment: env, stores: s, link: l}
 }
 
 // Run performs maintenance until ctx is canceled.

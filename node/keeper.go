@@ -10,7 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/node/internal/past"
+	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 )
 
 // keeper writes each certificate to the journal before announcing it, so a certificate is synced to disk
@@ -22,7 +22,7 @@ type keeper struct {
 	engine        *consensus.Engine
 	announcer     *announcer
 	log           *slog.Logger
-	rosterChanged chan struct{} // wakes the reviewer
+	rosterChanged chan struct{} // wakes the reconciler
 	wake          chan struct{} // capacity 1; wakes Run
 
 	batch []*consensus.Certificate // the batch being written; used only by keepWaiting
@@ -40,14 +40,14 @@ const (
 	keepRetry = 5 * time.Second
 )
 
-func newKeeper(self identity, m memory, journal *store.Journal, a *announcer) *keeper {
+func newKeeper(env environment, m memory, journal *store.Journal, a *announcer) *keeper {
 	return &keeper{
 		journal:       journal,
-		policy:        self.policy,
+		policy:        env.policy,
 		rosterChanged: m.rosterChanged,
 		engine:        m.engine,
 		announcer:     a,
-		log:           self.log,
+		log:           env.log,
 		wake:          make(chan struct{}, 1),
 	}
 }
@@ -118,7 +118,7 @@ func (k *keeper) keepBatch(ctx context.Context) error {
 	}
 	k.closePairs(kept)
 	k.announcer.announceSigned(kept, k.batch)
-	k.reviewIfNeeded(kept)
+	k.reconcileIfNeeded(kept)
 	k.batch = nil
 	return nil
 }
@@ -133,7 +133,7 @@ func (k *keeper) KeepFetched(ctx context.Context, list []*consensus.Certificate)
 	}
 	k.closePairs(kept)
 	k.announcer.announceFetched(kept)
-	k.reviewIfNeeded(kept)
+	k.reconcileIfNeeded(kept)
 	return len(kept), nil
 }
 
@@ -151,15 +151,15 @@ func (k *keeper) keepWithQuorum(
 			k.engine.Forget(c)
 		}
 	}
-	termOf := func(round consensus.Round) store.Term { return past.ToJournal(members.At(round.Start())) }
+	termOf := func(round consensus.Round) store.Term { return rosterhistory.ToJournal(members.At(round.Start())) }
 	return k.journal.KeepByRound(ctx, termOf, withQuorum)
 }
 
-// reviewIfNeeded wakes the reviewer if the roster changed during the write, because the review of that change
-// may have run before the commit.
-func (k *keeper) reviewIfNeeded(kept []*consensus.Certificate) {
+// reconcileIfNeeded wakes the reconciler if the roster changed during the write, because it may have handled that
+// change before the commit.
+func (k *keeper) reconcileIfNeeded(kept []*consensus.Certificate) {
 	for _, c := range kept {
-		if !past.StillCounts(&k.policy, c) {
+		if !rosterhistory.StillCounts(&k.policy, c) {
 			global.Notify(k.rosterChanged)
 		}
 	}

@@ -5,14 +5,12 @@ import (
 	"database/sql"
 	"errors"
 	"path/filepath"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
-	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -24,19 +22,19 @@ type testKeeper struct {
 
 func newTestKeeper(t *testing.T, network *storetest.Network) testKeeper {
 	t.Helper()
-	self := testIdentity(t, network)
-	journal, err := store.OpenJournal(t.Context(), filepath.Join(t.TempDir(), "j.db"), "write", self.log)
+	env := testEnvironment(t, network)
+	journal, err := store.OpenJournal(t.Context(), filepath.Join(t.TempDir(), "j.db"), "write", env.log)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = journal.Close() })
-	memory, err := restoreMemory(t.Context(), self, journal, nil)
+	memory, err := restoreMemory(t.Context(), env, journal, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	announced := make(chan *consensus.Certificate, 2*maxQueued)
-	announcer := newAnnouncer(self, memory, func(e Event) { announced <- e.Certificate })
-	return testKeeper{newKeeper(self, memory, journal, announcer), announced}
+	announcer := newAnnouncer(env, memory, func(e Event) { announced <- e.Certificate })
+	return testKeeper{newKeeper(env, memory, journal, announcer), announced}
 }
 
 // A certificate that is complete at shutdown is still written, and the journal is not reported as faulty.
@@ -115,33 +113,6 @@ func TestKeeperAnnouncesFetchedCertificateAfterTimeout(t *testing.T) {
 		if err == nil || len(k.announced) != 1 || k.Err() != nil {
 			t.Errorf("got KeepFetched error %v, %d announcements and keeper error %v; want an error, 1 and nil",
 				err, len(k.announced), k.Err())
-		}
-	})
-}
-
-// The free space probe reports a disk that hangs, and doesn't pile up calls.
-func TestDiskProbeReportsHangWithoutBlocking(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		results := make(chan health.Machine)
-		defer close(results)
-		var calls atomic.Int32
-		probe := &diskProbe{inspect: func() health.Machine {
-			calls.Add(1)
-			return <-results
-		}}
-		probe.last.Store(new(health.Machine))
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		probe.start(ctx)
-		<-time.After(time.Hour)
-		if probe.lastResult().FreeErr == nil || calls.Load() != 1 {
-			t.Errorf("got %+v after %d calls, want an error after 1 call", probe.lastResult(), calls.Load())
-		}
-		results <- health.Machine{Free: 7}
-		<-time.After(health.Period + time.Second) // the next call hangs too
-		if got := probe.lastResult(); got.Free != 7 || got.FreeErr != nil {
-			t.Errorf("got %+v after the disk responded, want Free = 7 and no error", got)
 		}
 	})
 }

@@ -11,9 +11,11 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/node/internal/remotekey"
 )
@@ -44,22 +46,22 @@ func loadKey(ctx context.Context, cfg config.Config, log *slog.Logger) (signing.
 
 // hostKey returns the node's libp2p identity. With a remote key, QUIC needs a local secret. It is saved so that,
 // after a crash, the node can tell its peers that their connections are gone.
-func (i *identity) hostKey() (_ crypto.PrivKey, err error) {
+func (e *environment) hostKey() (_ crypto.PrivKey, err error) {
 	var standIn signing.Key
-	if i.key.Remote() != nil {
-		if standIn, _, err = signing.LoadOrCreateKey(filepath.Join(i.cfg.DataDir, "quic.secret")); err != nil {
-			i.log.Warn("failed to save the QUIC secret", "err", err) // not fatal, so a node can start on a full disk
+	if e.key.Remote() != nil {
+		if standIn, _, err = signing.LoadOrCreateKey(filepath.Join(e.cfg.DataDir, "quic.secret")); err != nil {
+			e.log.Warn("failed to save the QUIC secret", "err", err) // not fatal, so a node can start on a full disk
 		}
 	}
-	return remotekey.Identity(i.key, standIn)
+	return remotekey.Identity(e.key, standIn)
 }
 
 // beginWork returns a function that records the time since this call as load. Waiting for a remote signer
 // doesn't count (rule 6.1).
-func (i *identity) beginWork(gauge *load.Gauge) (end func()) {
-	began, before := time.Now(), remotekey.StateOf(i.key).Waited
+func (e *environment) beginWork(gauge *load.Gauge) (end func()) {
+	began, before := time.Now(), remotekey.StateOf(e.key).Waited
 	return func() {
-		waited := remotekey.StateOf(i.key).Waited - before
+		waited := remotekey.StateOf(e.key).Waited - before
 		gauge.AddSince(began.Add(min(waited, time.Since(began))))
 	}
 }
@@ -74,4 +76,23 @@ func keyIsLost(cfg config.Config) bool {
 	files, _ := fs.Glob(os.DirFS(cfg.DataDir), "*.db") // fails only for a bad pattern
 	_, err := os.Stat(cfg.KeyPath())
 	return len(files) > 0 && errors.Is(err, fs.ErrNotExist)
+}
+
+// PeerID returns the libp2p peer ID for a key. The peer ID and the signer address derive from the same public
+// key.
+func PeerID(key signing.Key) (peer.ID, error) {
+	hostKey, err := remotekey.Identity(key, signing.Key{})
+	if err != nil {
+		return "", fmt.Errorf("derive peer ID: %w", err)
+	}
+	return peer.IDFromPrivateKey(hostKey)
+}
+
+// PeerAddress returns the signer address for a peer ID. Both derive from the same public key.
+func PeerAddress(id peer.ID) (signing.Address, error) {
+	public, err := gossip.PublicKey(id)
+	if err != nil {
+		return signing.Address{}, err
+	}
+	return signing.PublicKeyAddress(public)
 }

@@ -3,7 +3,7 @@
 //
 // A price flows through four components: the observer fetches it, the signer collects a quorum, the keeper
 // writes the certificate to the journal, and the writer (in internal/writer) stores the row in the database.
-// The syncer fetches missed certificates from peers, and the monitor surveys the network and runs the health checks.
+// docs/internals/architecture.md has a diagram of these and the other components.
 // Rule numbers refer to docs/internals/protocol.md.
 package node
 
@@ -12,6 +12,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -64,7 +66,7 @@ type Parts struct {
 
 // Node is a gossip node. Its methods are safe for concurrent use.
 type Node struct {
-	identity
+	environment
 	stores
 	memory
 	link      *link
@@ -83,7 +85,7 @@ type Node struct {
 	writer      *writer.Writer
 	syncer      *catchup.Syncer
 	gaps        *gaps.Finder
-	reviewer    *reviewer
+	reconciler  *rosterReconciler
 	heartbeater *heartbeater
 	janitor     *janitor
 	monitor     *monitor
@@ -102,7 +104,7 @@ func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, opened.closeAll())
 	}
-	n.excused.Store(uint64(excuseStart(ctx, n.identity, n.journal)))
+	n.excused.Store(uint64(excuseStart(ctx, n.environment, n.journal)))
 	n.Board = n.monitor.startChecks(n.completeSnapshot, parts.Metrics)
 	n.reportFitness(n.Ready())
 	n.page = dashboard.New(n, parts.Version)
@@ -119,15 +121,15 @@ func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 
 // assemble creates the components in dependency order.
 func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *closer) (*Node, error) {
-	self, err := loadIdentity(ctx, cfg, parts)
+	env, err := loadEnvironment(ctx, cfg, parts)
 	if err != nil {
 		return nil, err
 	}
-	stores, err := openStores(ctx, self, parts.Prices, opened)
+	stores, err := openStores(ctx, env, parts.Prices, opened)
 	if err != nil {
 		return nil, err
 	}
-	memory, err := restoreMemory(ctx, self, stores.journal, parts.Metrics)
+	memory, err := restoreMemory(ctx, env, stores.journal, parts.Metrics)
 	if err != nil {
 		return nil, err
 	}
@@ -135,28 +137,28 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	if err != nil {
 		return nil, err
 	}
-	announcer := newAnnouncer(self, memory, parts.Observe)
-	keeper := newKeeper(self, memory, stores.journal, announcer)
+	announcer := newAnnouncer(env, memory, parts.Observe)
+	keeper := newKeeper(env, memory, stores.journal, announcer)
 	writer := writer.New(writer.Config{
-		Policy:        self.policy,
+		Policy:        env.policy,
 		SettlePeriod:  cfg.SettlePeriod,
 		FlushInterval: cfg.FlushInterval,
 		Journal:       stores.journal,
 		Prices:        stores.prices,
 		Schedule:      memory.members,
-		Now:           self.now,
-		Log:           self.log,
+		Now:           env.now,
+		Log:           env.log,
 		Stored:        announcer.announceStored,
 	})
 
-	exchange := newStatusExchange(self, memory.members)
+	direct := newDirectDelivery(env, memory.members)
 
 	// Messages can arrive from this point on.
-	link, err := joinNetwork(self, parts, opened, gossip.Config{
+	link, err := joinNetwork(env, parts, opened, gossip.Config{
 		Known:  append(known, parts.Peers...),
 		Static: parts.Peers != nil,
-		Topics: append(roundTopics(self, memory), heartbeatTopic(self, memory.members)),
-		Serve:  []gossip.ServeConfig{syncService(self.policy, stores.journal), exchange.service()},
+		Topics: append(roundTopics(env, memory), heartbeatTopic(env, memory.members)),
+		Serve:  []gossip.ServeConfig{syncService(env.policy, stores.journal), direct.service()},
 	})
 	if err != nil {
 		return nil, err
@@ -164,11 +166,11 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	verdicts := func(now time.Time) [][]agreement.Verdict {
 		return memory.history.Verdicts(memory.engine.Attempts(), now)
 	}
-	syncer := newSyncer(self, memory, link, stores.journal, keeper)
-	series := store.NewSeries(stores.prices, cfg.Network, store.PaceOf(&self.policy), self.now)
-	source := openSource(ctx, self, memory, series, parts.Source, opened)
+	syncer := newSyncer(env, memory, link, stores.journal, keeper)
+	series := store.NewSeries(stores.prices, cfg.Network, store.PaceOf(&env.policy), env.now)
+	source := openSource(ctx, env, memory, series, parts.Source, opened)
 	return &Node{
-		identity:    self,
+		environment: env,
 		stores:      stores,
 		memory:      memory,
 		link:        link,
@@ -176,36 +178,50 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		opened:      opened,
 		listedPairs: listPairs(cfg, parts.PairOrder),
 		series:      series,
-		observer:    newObserver(self, memory, link, source, syncer, announcer),
-		signer:      newSigner(self, memory, link, keeper, announcer),
+		observer:    newObserver(env, memory, link, source, syncer, announcer),
+		signer:      newSigner(env, memory, link, keeper, announcer),
 		keeper:      keeper,
 		writer:      writer,
 		syncer:      syncer,
-		gaps:        newGapFinder(self, stores, syncer),
-		reviewer:    newReviewer(self, memory, stores.journal, keeper, syncer),
-		heartbeater: newHeartbeater(self, memory, link, writer, exchange, parts.Version),
-		janitor:     newJanitor(self, stores, link),
-		monitor:     &monitor{identity: self, link: link, members: memory.members, verdicts: verdicts},
+		gaps:        newGapFinder(env, stores, syncer),
+		reconciler:  newRosterReconciler(env, memory, stores.journal, keeper, syncer),
+		heartbeater: newHeartbeater(env, memory, link, writer, direct, parts.Version),
+		janitor:     newJanitor(env, stores, link),
+		monitor:     &monitor{environment: env, link: link, members: memory.members, verdicts: verdicts},
 	}, nil
 }
 
-func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keeper) *catchup.Syncer {
+func newSyncer(env environment, m memory, l *link, journal *store.Journal, k *keeper) *catchup.Syncer {
 	since := m.restored
-	if self.policy.DeviationThreshold > 0 { // the last price of a pair that was just added can be this old
-		since = min(since, self.roundAgo(self.policy.Heartbeat))
+	if env.policy.DeviationThreshold > 0 { // the last price of a pair that was just added can be this old
+		since = min(since, env.roundAgo(env.policy.Heartbeat))
 	}
 	return catchup.New(catchup.Config{
-		Policy:       self.policy,
-		Self:         self.Address(),
-		HasBootstrap: len(self.cfg.BootstrapAddr) > 0,
+		Policy:       env.policy,
+		Self:         env.Address(),
+		HasBootstrap: len(env.cfg.BootstrapAddr) > 0,
 		Since:        since,
 		Peers:        l,
 		Engine:       m.engine,
 		Journal:      journal,
 		Keeper:       k,
-		Now:          self.now,
-		Log:          self.log,
+		Now:          env.now,
+		Log:          env.log,
 		Synced:       m.metrics.CountSync,
+	})
+}
+
+func newGapFinder(env environment, s stores, peers *catchup.Syncer) *gaps.Finder {
+	return gaps.New(gaps.Config{
+		Policy:      env.policy,
+		Archive:     env.cfg.Archive,
+		Path:        filepath.Join(env.cfg.DataDir, env.cfg.Network+".gaps.json"),
+		Journal:     s.journal,
+		Prices:      s.prices,
+		Now:         env.now,
+		Log:         env.log,
+		FirstSigned: peers.FirstSigned,
+		Command:     func(since consensus.Round) string { return gaps.MirrorCommand(&env.cfg, since) },
 	})
 }
 
@@ -220,7 +236,7 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() { n.writer.Run(ctx) })
 	running.Go(func() { n.syncer.Run(ctx) })
 	running.Go(func() { n.gaps.Run(ctx) })
-	running.Go(func() { n.reviewer.Run(ctx) })
+	running.Go(func() { n.reconciler.Run(ctx) })
 	running.Go(func() { n.watchRoster(ctx, n.applyRoster) })
 	running.Go(func() { n.heartbeater.Run(ctx) })
 	running.Go(func() { n.janitor.Run(ctx) })

@@ -18,13 +18,13 @@ import (
 // observer fetches the node's prices once per attempt and gossips them as an observation. Each peer passes
 // the observation to Engine.ReceiveObservation and wakes its signer.
 type observer struct {
-	identity
+	environment
 	source        Source // a source.Market, unless Parts.Source is set
 	engine        *consensus.Engine
 	engineChanged chan struct{} // wakes the signer
 	history       *history.History
 	gauge         *load.Gauge
-	tuner         *tuner
+	loadControl   *loadControl
 	link          *link
 	syncer        *catchup.Syncer
 	announcer     *announcer
@@ -48,19 +48,19 @@ const (
 	retrySigning = 5 * time.Second
 )
 
-func newObserver(self identity, m memory, l *link, source Source, s *catchup.Syncer, a *announcer) *observer {
+func newObserver(env environment, m memory, l *link, source Source, s *catchup.Syncer, a *announcer) *observer {
 	return &observer{
-		identity:      self,
+		environment:   env,
 		source:        source,
 		engine:        m.engine,
 		engineChanged: m.engineChanged,
 		history:       m.history,
 		gauge:         m.gauge,
-		tuner:         newTuner(self, m, l, s),
+		loadControl:   newLoadControl(env, m, l, s),
 		link:          l,
 		syncer:        s,
 		announcer:     a,
-		untested:      self.policy.Pairs,
+		untested:      env.policy.Pairs,
 	}
 }
 
@@ -75,10 +75,10 @@ func (o *observer) Run(ctx context.Context) {
 		if attempt.Number > 0 || justStarted {
 			o.requestCertificates(ctx, attempt)
 		}
-		o.tuner.beginAttempt()
+		o.loadControl.beginAttempt()
 		fetch := o.observe(ctx, attempt, deadline, justStarted)
 		o.waitForEnd(ctx, attempt)
-		o.tuner.endAttempt(attempt, fetch)
+		o.loadControl.endAttempt(attempt, fetch)
 		justStarted = false
 	}
 }

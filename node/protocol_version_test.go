@@ -24,10 +24,10 @@ import (
 // newerPeer runs a host that poses as a node with a newer protocol version.
 func newerPeer(t *testing.T, key signing.Key) peer.AddrInfo {
 	t.Helper()
-	identity, err := gossip.IdentityKey(key.Secret())
+	environment, err := gossip.IdentityKey(key.Secret())
 	check(t, err)
 	listen := []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/127.0.0.1/tcp/0")}
-	h, err := gossip.NewHost(gossip.HostConfig{Key: identity, Listen: listen})
+	h, err := gossip.NewHost(gossip.HostConfig{Key: environment, Listen: listen})
 	check(t, err)
 	t.Cleanup(func() { check(t, h.Close()) })
 	h.SetStreamHandler("/gossip-price/3/main/kad/1.0.0", func(s libp2p.Stream) { _ = s.Reset() })

@@ -4,19 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
-	"github.com/gossip-price/gossip-price/node/internal/past"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -173,165 +170,4 @@ func (n *Node) roundInJournal(ctx context.Context, round consensus.Round) ([]his
 		stored = append(stored, storedPrices(kept)...)
 	}
 	return history.FromCertificates(then, certificates, stored, n.now()), nil
-}
-
-// journalTimeout is how long PriceAt waits for the journal.
-const journalTimeout = 2 * time.Second
-
-// PriceAt returns the price for the newest round that began at or before at, from the database or the journal. A
-// row that isn't known to be stored has no CreatedTime. PriceAt skips rows that weren't signed by their round's
-// quorum. If the node can't tell who the members were for a newer row, it returns an error instead of an older
-// price. If there is no price to return, the error wraps api.ErrNotFound.
-//
-// If the database or the journal is unavailable and may have a newer price than the other, PriceAt fails. It reads
-// the journal even if ctx is canceled.
-func (n *Node) PriceAt(ctx context.Context, pair price.Pair, at time.Time) (consensus.Row, error) {
-	signed, journalErr := n.signedAt(ctx, pair, at)
-	return n.storedOrSigned(ctx, pair, at, signed, journalErr)
-}
-
-// storedOrSigned combines the results of signedAt with the database's price at the same time.
-func (n *Node) storedOrSigned(
-	ctx context.Context, pair price.Pair, at time.Time, signed *consensus.Row, journalErr error,
-) (consensus.Row, error) {
-	// An earlier round won't do, because the journal may have a gap that only the database fills.
-	canFallBack := signed != nil && n.isInRoundOf(signed, at)
-	if canFallBack {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, fallbackTimeout)
-		defer cancel()
-	}
-	row, err := n.firstValid(pair, withRow(n.rowsUntil(ctx, pair, at), signed))
-	databaseFailed := err != nil && !errors.Is(err, api.ErrNotFound)
-	if databaseFailed && canFallBack {
-		return *signed, nil
-	}
-	if journalErr != nil && !n.databaseSuffices(&row, at) {
-		return consensus.Row{}, fmt.Errorf("look for a pending price: %w", journalErr)
-	}
-	return row, err
-}
-
-// signedAt returns the journal's price at a time, or nil.
-func (n *Node) signedAt(ctx context.Context, pair price.Pair, at time.Time) (*consensus.Row, error) {
-	if err := n.journal.Stalled(); err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), journalTimeout)
-	defer cancel()
-	row, err := past.Price(ctx, n.journal, &n.policy, pair, at)
-	if row == nil || !n.namesQuorum(row) {
-		return nil, err
-	}
-	return row, nil
-}
-
-// databaseSuffices reports whether the database's price at a time, which may be zero, can be served without the
-// journal.
-func (n *Node) databaseSuffices(stored *consensus.Row, at time.Time) bool {
-	return n.isInRoundOf(stored, at) || n.writer.State().Backlog.Stored >= n.policy.RoundAt(at)
-}
-
-func (n *Node) isInRoundOf(row *consensus.Row, at time.Time) bool {
-	return !row.RoundTime.Before(n.policy.RoundAt(at).Start())
-}
-
-// withRow inserts a row from the journal, unless it is nil, into the result of rowsUntil. It follows the stored rows
-// of its own round, which win (rule 4.11), and ends the sequence.
-func withRow(stored iter.Seq2[consensus.Row, error], signed *consensus.Row) iter.Seq2[consensus.Row, error] {
-	if signed == nil {
-		return stored
-	}
-	return func(yield func(consensus.Row, error) bool) {
-		for row, err := range stored {
-			isOlder := err == nil && row.Round() < signed.Round()
-			if isOlder || errors.Is(err, api.ErrNotFound) {
-				break
-			}
-			if !yield(row, err) {
-				return
-			}
-		}
-		yield(*signed, nil)
-	}
-}
-
-// firstValid returns the first of a pair's rows that was signed by its round's quorum.
-func (n *Node) firstValid(pair price.Pair, rows iter.Seq2[consensus.Row, error]) (consensus.Row, error) {
-	signatures := consensus.NewVerifier(func(signing.Address) bool { return true }, 0)
-	var undecided []consensus.Row // rows whose signers may have been members; at most maxPerRound
-	for row, err := range rows {
-		if err != nil {
-			return consensus.Row{}, err
-		}
-		if !n.namesQuorum(&row) {
-			if n.predatesKnownMembers(row.Round()) && len(undecided) < maxPerRound {
-				undecided = append(undecided, row)
-			}
-			continue
-		}
-		if signatures.Verify(&row) != nil {
-			continue
-		}
-		for _, newer := range undecided {
-			if newer.Round() > row.Round() && signatures.Verify(&newer) == nil {
-				return consensus.Row{}, unknownMembersError(&newer)
-			}
-		}
-		return row, nil
-	}
-	return consensus.Row{}, fmt.Errorf(
-		"%w: no %s price signed by known members at or before that time", api.ErrNotFound, pair)
-}
-
-// rowsUntil yields up to two pages of rows for rounds that began at or before at, newest first. If it skipped
-// unreadable rows, it ends with an error that counts them.
-func (n *Node) rowsUntil(ctx context.Context, pair price.Pair, at time.Time) iter.Seq2[consensus.Row, error] {
-	nextSecond := at.Truncate(time.Second).Add(time.Second)
-	query := store.Query{Network: n.cfg.Network, Pair: pair, Until: nextSecond}
-	return func(yield func(consensus.Row, error) bool) {
-		// The second page is larger, because the first may be full of invalid rows.
-		unreadable := 0
-		for _, limit := range []int{maxPerRound, store.MaxRows} {
-			query.Limit = limit
-			page, err := n.prices.List(ctx, query)
-			if err != nil {
-				yield(consensus.Row{}, err)
-				return
-			}
-			for _, row := range page.Rows {
-				if !yield(row, nil) {
-					return
-				}
-			}
-			unreadable += page.Junk
-			if page.Next == "" {
-				break
-			}
-			query.Below = page.Next
-		}
-		if unreadable > 0 {
-			yield(consensus.Row{}, fmt.Errorf("%w: no %s price at or before that time (skipped %s)",
-				api.ErrNotFound, pair, global.Plural(unreadable, "unreadable row")))
-		}
-	}
-}
-
-// namesQuorum reports whether a row's claimed signers form a quorum for its round. It doesn't verify
-// signatures, so rows from non-members are cheap to reject.
-func (n *Node) namesQuorum(row *consensus.Row) bool {
-	return consensus.HasQuorum(row.SignData, n.policy.In(row.Round())) || n.earlier.NameQuorum(row)
-}
-
-// predatesKnownMembers reports whether round is a valid round that is too old for the node to know its
-// members.
-func (n *Node) predatesKnownMembers(round consensus.Round) bool {
-	_, _, exists := n.policy.Times(consensus.Attempt{Round: round})
-	return exists && n.earlier.Unknown(round)
-}
-
-func unknownMembersError(row *consensus.Row) error {
-	return fmt.Errorf("%w: the %s price at %s was not signed by a quorum of known members; if the members have "+
-		"changed, set GP_SIGNERS to a roster file with dates",
-		api.ErrNotFound, row.Pair, global.RFC3339(row.RoundTime.Time))
 }

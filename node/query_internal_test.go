@@ -149,9 +149,9 @@ func TestRecentPriceIsServedWhileDatabaseHangs(t *testing.T) {
 			t.Fatal(err)
 		}
 		n := &Node{
-			identity: k.announcer.identity,
-			memory:   k.announcer.memory,
-			stores:   stores{journal: k.journal, prices: hangingStore{}},
+			environment: k.announcer.environment,
+			memory:      k.announcer.memory,
+			stores:      stores{journal: k.journal, prices: hangingStore{}},
 		}
 		id := c.Answers[0].ID
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -188,5 +188,17 @@ func TestPriceAtReportsUnreadableRows(t *testing.T) {
 	_, err = n.PriceAt(t.Context(), "ETH-USD", writeRound.Start())
 	if err == nil || !strings.Contains(err.Error(), "skipped 1 unreadable row)") {
 		t.Errorf("PriceAt error = %v, want it to mention 1 unreadable row", err)
+	}
+}
+
+// A 404 has no halted field, so the TypeScript and Python clients recognize a halt by these words.
+func TestHaltedPairWithoutPriceIsReportedAsHalted(t *testing.T) {
+	t.Parallel()
+	n := &Node{environment: testEnvironment(t, writeNetwork(t))}
+	n.history = history.NewWithClock(n.policy, n.Address(), n.now)
+	pair := n.policy.Pairs[0]
+	n.history.Fetched(consensus.Attempt{Round: n.currentRound()}, []price.Quote{{Pair: pair, Err: price.ErrHalted}})
+	if _, err := n.Latest(pair); !errors.Is(err, api.ErrNotFound) || !strings.Contains(err.Error(), " is halted") {
+		t.Errorf(`got %v, want ErrNotFound with " is halted"`, err)
 	}
 }

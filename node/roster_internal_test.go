@@ -13,7 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/internal/past"
+	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -33,9 +33,9 @@ func TestKeeperDropsCertificateInvalidatedByNewRoster(t *testing.T) {
 }
 
 // listsAt returns the earlier member lists that a node knows of if it starts in the given round.
-func listsAt(t *testing.T, journal *store.Journal, policy *consensus.Policy, round consensus.Round) past.Lists {
+func listsAt(t *testing.T, journal *store.Journal, policy *consensus.Policy, round consensus.Round) rosterhistory.Lists {
 	t.Helper()
-	lists, err := past.Load(t.Context(), journal, policy, round)
+	lists, err := rosterhistory.Load(t.Context(), journal, policy, round)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,9 +84,9 @@ func TestRosterFileOverridesJournal(t *testing.T) {
 	}
 }
 
-// A new roster file invalidates a certificate while it is being written. The certificate is reviewed, and isn't
+// A new roster file invalidates a certificate while it is being written. The certificate is reconciled, and isn't
 // served after a restart.
-func TestRosterChangeDuringWriteTriggersReview(t *testing.T) {
+func TestRosterChangeDuringWriteWakesReconciler(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
 	raised := network.RaisedAt(t, writeRound)
@@ -95,25 +95,25 @@ func TestRosterChangeDuringWriteTriggersReview(t *testing.T) {
 	k.enqueue([]*consensus.Certificate{network.Certify(t, writeRound, 1)})
 	k.keepWaiting(t.Context())
 	if len(k.rosterChanged) == 0 {
-		t.Error("rosterChanged is empty, want a signal for the reviewer")
+		t.Error("rosterChanged is empty, want a signal for the reconciler")
 	}
 
-	self := testIdentity(t, network)
-	self.policy.Dated = raised
-	self.now = writeRound.Start
-	restored, err := restoreMemory(t.Context(), self, k.journal, nil)
+	env := testEnvironment(t, network)
+	env.policy.Dated = raised
+	env.now = writeRound.Start
+	restored, err := restoreMemory(t.Context(), env, k.journal, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, known := restored.history.Latest("ETH-USD", self.now()); known {
+	if _, known := restored.history.Latest("ETH-USD", env.now()); known {
 		t.Error("the invalidated price is the latest after a restart, want no price")
 	}
 }
 
 func TestAdmissionAcceptsFutureButNotFormerMembers(t *testing.T) {
 	t.Parallel()
-	self := testIdentity(t, writeNetwork(t))
-	id, err := PeerID(self.key)
+	env := testEnvironment(t, writeNetwork(t))
+	id, err := PeerID(env.key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,13 +121,13 @@ func TestAdmissionAcceptsFutureButNotFormerMembers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	self.now = writeRound.Start
+	env.now = writeRound.Start
 	for date, want := range map[string]bool{" from=2100-01-01T00:00Z": true, " until=2000-01-01T00:00Z": false} {
-		self.policy.Dated, err = roster.Parse(strings.NewReader(self.Address().String()+date), 1)
+		env.policy.Dated, err = roster.Parse(strings.NewReader(env.Address().String()+date), 1)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := admission(self, addressCache{cache})(id); got != want {
+		if got := admission(env, addressCache{cache})(id); got != want {
 			t.Errorf("%s: admitted = %t, want %t", date, got, want)
 		}
 	}
@@ -135,8 +135,8 @@ func TestAdmissionAcceptsFutureButNotFormerMembers(t *testing.T) {
 
 func TestFormerMemberIsAdmittedOnlyIfNeededToBootstrap(t *testing.T) {
 	t.Parallel()
-	self := testIdentity(t, writeNetwork(t))
-	self.now = writeRound.Start
+	env := testEnvironment(t, writeNetwork(t))
+	env.now = writeRound.Start
 	var peers [3]peer.AddrInfo
 	var addresses [3]signing.Address
 	for i := range peers {
@@ -151,7 +151,7 @@ func TestFormerMemberIsAdmittedOnlyIfNeededToBootstrap(t *testing.T) {
 	}
 	member, former, dedicated := peers[0], peers[1], peers[2]
 	var err error
-	self.policy.Dated, err = roster.Parse(
+	env.policy.Dated, err = roster.Parse(
 		strings.NewReader(addresses[0].String()+"\n"+addresses[1].String()+" until=2000-01-01T00:00Z"), 1)
 	if err != nil {
 		t.Fatal(err)
@@ -171,8 +171,8 @@ func TestFormerMemberIsAdmittedOnlyIfNeededToBootstrap(t *testing.T) {
 		"former member alone":                   {[]peer.AddrInfo{former}, former, true},
 		"not listed":                            {[]peer.AddrInfo{member}, dedicated, false},
 	} {
-		self.cfg.BootstrapAddr = test.listed
-		if got := admission(self, addressCache{cache})(test.peer.ID); got != test.want {
+		env.cfg.BootstrapAddr = test.listed
+		if got := admission(env, addressCache{cache})(test.peer.ID); got != test.want {
 			t.Errorf("%s: admitted = %v, want %v", name, got, test.want)
 		}
 	}

@@ -2,21 +2,12 @@ package node
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/store"
-	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/gossip"
-	"github.com/gossip-price/gossip-price/node/internal/catchup"
-	"github.com/gossip-price/gossip-price/node/internal/copies"
+	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/node/internal/logattr"
-	"github.com/gossip-price/gossip-price/node/members"
 )
 
 // signer drives the consensus engine. It gossips the engine's reports and attestations, and hands completed
@@ -25,23 +16,23 @@ import (
 // Incoming messages bypass the signer. Gossip calls Engine.ReceiveObservation, ReceiveReport and
 // ReceiveAttestation as topic validators, and each accepted message wakes the signer.
 type signer struct {
-	identity
+	environment
 	engine        *consensus.Engine
 	engineChanged <-chan struct{} // signaled after this node's observation and after each accepted message
 	gauge         *load.Gauge
-	copies        *copies.Gate
+	forwarding    *forwarding.Gate
 	link          *link
 	keeper        *keeper
 	announcer     *announcer
 }
 
-func newSigner(self identity, m memory, l *link, k *keeper, a *announcer) *signer {
+func newSigner(env environment, m memory, l *link, k *keeper, a *announcer) *signer {
 	return &signer{
-		identity:      self,
+		environment:   env,
 		engine:        m.engine,
 		engineChanged: m.engineChanged,
 		gauge:         m.gauge,
-		copies:        m.copies,
+		forwarding:    m.forwarding,
 		link:          l,
 		keeper:        k,
 		announcer:     a,
@@ -50,10 +41,10 @@ func newSigner(self identity, m memory, l *link, k *keeper, a *announcer) *signe
 
 // Run steps the engine after each change and at each deadline that the engine sets, until ctx is canceled.
 func (s *signer) Run(ctx context.Context) {
-	defer s.copies.Close()
+	defer s.forwarding.Close()
 	for ctx.Err() == nil {
 		idle := s.step(ctx)
-		idle = s.copies.ReleaseOverdue(idle)
+		idle = s.forwarding.ReleaseOverdue(idle)
 		select {
 		case <-ctx.Done():
 		case <-s.engineChanged:
@@ -78,7 +69,7 @@ func (s *signer) step(ctx context.Context) (idle time.Duration) {
 		s.link.publish(ctx, attestationMessage, attestation)
 	}
 	if len(step.Certificates) > 0 {
-		s.copies.Certified()
+		s.forwarding.Certified()
 	}
 	s.keeper.enqueue(step.Certificates)
 	s.announcer.announceEnded(step.Ended)
@@ -86,121 +77,4 @@ func (s *signer) step(ctx context.Context) (idle time.Duration) {
 		return longestWait
 	}
 	return min(step.Next.Sub(s.now()), longestWait)
-}
-
-// messageKind is a type of gossip message. Each type has its own topic.
-type messageKind string
-
-const (
-	observationMessage messageKind = "observation"
-	reportMessage      messageKind = "report"
-	attestationMessage messageKind = "attestation"
-	heartbeatMessage   messageKind = "heartbeat"
-)
-
-func (k messageKind) topic(network string) string { return global.Topic(network, string(k)+"s") }
-
-// Sizes of honest messages, used to compute rate limits.
-const (
-	attestationBytes        = 256
-	heartbeatBytes          = 2 << 10
-	heartbeatBytesPerMember = 2
-)
-
-// roundTopics returns the consensus topics. Their messages go to the engine and wake the signer.
-func roundTopics(self identity, m memory) []gossip.TopicConfig {
-	deliverTo := func(receive func(time.Time, []byte) error) gossip.Validator {
-		return func(data []byte) error {
-			shouldForward := m.copies.Admit()
-			began := time.Now()
-			if err := receive(self.now(), data); err != nil {
-				return blameSender(err)
-			}
-			// Rule 6.1: only accepted messages count as load. Otherwise any peer could make this node busy.
-			m.gauge.AddSince(began)
-			global.Notify(m.engineChanged)
-			if !shouldForward() {
-				return gossip.ErrNoRelay
-			}
-			return nil
-		}
-	}
-	// Rule 4.3: in each attempt, an honest peer sends at most one observation per observer, one report per
-	// proposer, and one attestation per proposer and signer. That is its message budget. Engine.ReportSize
-	// provides the byte budget per observer.
-	onePerObserver := func() gossip.Limit {
-		return attemptBudget(&self.policy, self.policy.MostObservers(), m.engine.ReportSize())
-	}
-	onePerProposerAndSigner := func() gossip.Limit {
-		observers := self.policy.MostObservers()
-		return attemptBudget(&self.policy, observers*observers, attestationBytes)
-	}
-	return []gossip.TopicConfig{
-		{
-			Name:     observationMessage.topic(self.policy.Network),
-			MaxBytes: consensus.WireSize(consensus.MaxObservation),
-			Limit:    onePerObserver,
-			Validate: deliverTo(m.engine.ReceiveObservation),
-		},
-		{
-			Name:     reportMessage.topic(self.policy.Network),
-			MaxBytes: consensus.WireSize(consensus.MaxReport),
-			Limit:    onePerObserver,
-			Validate: deliverTo(m.engine.ReceiveReport),
-		},
-		{
-			Name:     attestationMessage.topic(self.policy.Network),
-			MaxBytes: consensus.WireSize(consensus.MaxAttestation),
-			Limit:    onePerProposerAndSigner,
-			Validate: deliverTo(m.engine.ReceiveAttestation),
-		},
-	}
-}
-
-// attemptBudget returns a per-peer limit of the given number and size of messages per attempt. The burst
-// covers several attempts, because clock skew can make their messages overlap.
-func attemptBudget(policy *consensus.Policy, messages, size int) gossip.Limit {
-	attempt := min(consensus.AttemptLength, policy.Interval)
-	skewedAttempts := int((2*policy.ClockSkew + attempt - 1) / attempt) // rounded up
-	attempts := 1 + skewedAttempts
-	return gossip.Limit{
-		Messages: attempts * messages,
-		Bytes:    int64(attempts*messages) * int64(size),
-		Every:    time.Duration(attempts) * attempt,
-	}
-}
-
-// heartbeatTopic returns the topic for status heartbeats, which carry each member's status.
-func heartbeatTopic(self identity, heard *members.Members) gossip.TopicConfig {
-	return gossip.TopicConfig{
-		Name:     heartbeatMessage.topic(self.policy.Network),
-		MaxBytes: consensus.WireSize(consensus.MaxHeartbeat),
-		Limit: func() gossip.Limit {
-			senders := max(consensus.MaxSigners, len(self.policy.Admitted(self.now())))
-			messages := 2 * senders // two per interval (rule 8.7)
-			size := heartbeatBytes + heartbeatBytesPerMember*senders
-			return gossip.Limit{Messages: messages, Bytes: int64(messages * size), Every: heard.Interval()}
-		},
-		Validate: func(data []byte) error { return blameSender(heard.Receive(self.now(), data)) },
-	}
-}
-
-// syncService returns the service for peers' catch-up requests.
-func syncService(policy consensus.Policy, journal *store.Journal) gossip.ServeConfig {
-	service := catchup.Service(policy, journal)
-	serve := service.Handler
-	service.Handler = func(ctx context.Context, id peer.ID, request []byte) ([]byte, error) {
-		response, err := serve(ctx, id, request)
-		return response, blameSender(err)
-	}
-	return service
-}
-
-// blameSender marks a rejected message as invalid, so that gossip penalizes its sender. Other errors are
-// returned unchanged.
-func blameSender(err error) error {
-	if errors.Is(err, consensus.ErrRejected) {
-		return fmt.Errorf("%w: %w", gossip.ErrInvalid, err)
-	}
-	return err
 }

@@ -14,11 +14,11 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/internal/catchup"
-	"github.com/gossip-price/gossip-price/node/internal/copies"
+	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/node/internal/metrics"
-	"github.com/gossip-price/gossip-price/node/internal/past"
 	"github.com/gossip-price/gossip-price/node/internal/remotekey"
+	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -26,16 +26,16 @@ import (
 type stores struct {
 	journal *store.Journal
 	prices  store.Prices
-	earlier past.Lists
+	earlier rosterhistory.Lists
 }
 
 // memory is the in-memory state that a node's components share. Each field is safe for concurrent use.
 type memory struct {
 	engine        *consensus.Engine
 	engineChanged chan struct{} // capacity 1; wakes the signer
-	rosterChanged chan struct{} // capacity 1; wakes the reviewer
+	rosterChanged chan struct{} // capacity 1; wakes the reconciler
 	gauge         *load.Gauge
-	copies        *copies.Gate
+	forwarding    *forwarding.Gate
 	members       *members.Members
 	history       *history.History
 	lastFetch     *fetchStatus
@@ -52,18 +52,18 @@ const (
 )
 
 // openStores opens the journal and, if prices is nil, the database.
-func openStores(ctx context.Context, self identity, prices store.Prices, opened *closer) (stores, error) {
-	journal, err := store.OpenJournal(ctx, self.cfg.JournalPath(), self.cfg.Network, self.log)
+func openStores(ctx context.Context, env environment, prices store.Prices, opened *closer) (stores, error) {
+	journal, err := store.OpenJournal(ctx, env.cfg.JournalPath(), env.cfg.Network, env.log)
 	if err != nil {
 		return stores{}, err
 	}
 	opened.add(journal.Close)
-	earlier, err := past.Load(ctx, journal, &self.policy, self.currentRound())
+	earlier, err := rosterhistory.Load(ctx, journal, &env.policy, env.currentRound())
 	if err != nil {
-		self.log.Warn("failed to record member list", "err", err) // not fatal, so a node can start on a full disk
+		env.log.Warn("failed to record member list", "err", err) // not fatal, so a node can start on a full disk
 	}
 	if prices == nil {
-		prices, err = store.Open(ctx, self.cfg.StoreURL())
+		prices, err = store.Open(ctx, env.cfg.StoreURL())
 		if err != nil {
 			return stores{}, err
 		}
@@ -74,29 +74,29 @@ func openStores(ctx context.Context, self identity, prices store.Prices, opened 
 
 // restoreMemory creates the in-memory state and seeds it with the journal's latest certificates.
 func restoreMemory(
-	ctx context.Context, self identity, journal *store.Journal, registerer prometheus.Registerer,
+	ctx context.Context, env environment, journal *store.Journal, registerer prometheus.Registerer,
 ) (memory, error) {
-	last, err := lastCertificates(ctx, self, journal)
+	last, err := lastCertificates(ctx, env, journal)
 	if err != nil {
 		return memory{}, err
 	}
-	lastFetch := &fetchStatus{log: self.log, synthetic: map[price.Pair]bool{}}
+	lastFetch := &fetchStatus{log: env.log, synthetic: map[price.Pair]bool{}}
 	engineChanged := make(chan struct{}, 1)
 	m := memory{
-		engine:        consensus.NewEngine(self.policy, self.key),
+		engine:        consensus.NewEngine(env.policy, env.key),
 		engineChanged: engineChanged,
 		rosterChanged: make(chan struct{}, 1),
 		gauge:         new(load.Gauge),
-		copies:        copies.NewGate(self.policy.Stage(), engineChanged),
-		members:       members.New(self.policy, self.Address()),
-		history:       history.NewWithClock(self.policy, self.Address(), self.now),
+		forwarding:    forwarding.NewGate(env.policy.Stage(), engineChanged),
+		members:       members.New(env.policy, env.Address()),
+		history:       history.NewWithClock(env.policy, env.Address(), env.now),
 		lastFetch:     lastFetch,
-		feed:          api.NewFeed(self.now(), lastFetch.isReplay),
-		metrics:       newMetrics(self, registerer),
+		feed:          api.NewFeed(env.now(), lastFetch.isReplay),
+		metrics:       newMetrics(env, registerer),
 	}
 	for _, kept := range last {
 		m.restored = max(m.restored, kept.Round)
-		if !past.StillCounts(&self.policy, kept.Certificate) {
+		if !rosterhistory.StillCounts(&env.policy, kept.Certificate) {
 			continue
 		}
 		m.engine.Certified(kept.Certificate)
@@ -107,28 +107,28 @@ func restoreMemory(
 }
 
 // newMetrics creates the node's metrics. r may be nil.
-func newMetrics(self identity, r prometheus.Registerer) *metrics.Metrics {
+func newMetrics(env environment, r prometheus.Registerer) *metrics.Metrics {
 	if r != nil {
-		remotekey.Register(self.key, r)
+		remotekey.Register(env.key, r)
 	}
 	return metrics.New(metrics.Config{
-		Settings:   self.cfg,
-		Policy:     self.policy,
-		Self:       self.Address(),
-		Now:        self.now,
+		Settings:   env.cfg,
+		Policy:     env.policy,
+		Self:       env.Address(),
+		Now:        env.now,
 		Registerer: r,
 	})
 }
 
 // lastCertificates returns the newest certificates, followed by the latest certificate of each pair. Each
 // group is ordered oldest first.
-func lastCertificates(ctx context.Context, self identity, journal *store.Journal) ([]store.Kept, error) {
-	list, err := journal.Certificates(ctx, 0, catchup.LastSecond(self.currentRound(), self.policy.Interval), maxRestored)
+func lastCertificates(ctx context.Context, env environment, journal *store.Journal) ([]store.Kept, error) {
+	list, err := journal.Certificates(ctx, 0, catchup.LastSecond(env.currentRound(), env.policy.Interval), maxRestored)
 	if err != nil {
 		return nil, err
 	}
 	slices.Reverse(list)
-	rounds, err := lastRoundsOfPairs(ctx, self, journal)
+	rounds, err := lastRoundsOfPairs(ctx, env, journal)
 	if err != nil {
 		return nil, err
 	}
@@ -145,26 +145,26 @@ func lastCertificates(ctx context.Context, self identity, journal *store.Journal
 
 // lastRoundsOfPairs returns the latest round of each pair in GP_PAIRS, sorted and deduplicated. A quiet pair's round
 // can be as old as GP_HEARTBEAT, and a halted pair's several days old. A normal start finds all in the last 100 rounds.
-func lastRoundsOfPairs(ctx context.Context, self identity, journal *store.Journal) ([]consensus.Round, error) {
-	maxAge, until := self.policy.Heartbeat, catchup.LastSecond(self.currentRound(), self.policy.Interval)
-	if self.cfg.Feeds != nil {
-		maxAge = min(self.cfg.Archive, 7*24*time.Hour)
+func lastRoundsOfPairs(ctx context.Context, env environment, journal *store.Journal) ([]consensus.Round, error) {
+	maxAge, until := env.policy.Heartbeat, catchup.LastSecond(env.currentRound(), env.policy.Interval)
+	if env.cfg.Feeds != nil {
+		maxAge = min(env.cfg.Archive, 7*24*time.Hour)
 	}
 	last := map[price.Pair]consensus.Round{}
 	note := func(entries []store.Entry, err error) error {
 		for _, entry := range entries {
 			for _, pair := range entry.Pairs {
-				if _, isConfigured := slices.BinarySearch(self.policy.Pairs, pair); isConfigured {
+				if _, isConfigured := slices.BinarySearch(env.policy.Pairs, pair); isConfigured {
 					last[pair] = max(last[pair], entry.Round)
 				}
 			}
 		}
 		return err
 	}
-	err := note(journal.Index(ctx, self.roundAgo(min(100*self.policy.Interval, maxAge)), until))
-	for _, age := range slices.Compact([]time.Duration{self.policy.Heartbeat, maxAge}) {
-		if err == nil && len(last) < len(self.policy.Pairs) {
-			err = note(journal.LastOfEachScope(ctx, self.roundAgo(age), until))
+	err := note(journal.Index(ctx, env.roundAgo(min(100*env.policy.Interval, maxAge)), until))
+	for _, age := range slices.Compact([]time.Duration{env.policy.Heartbeat, maxAge}) {
+		if err == nil && len(last) < len(env.policy.Pairs) {
+			err = note(journal.LastOfEachScope(ctx, env.roundAgo(age), until))
 		}
 	}
 	return slices.Compact(slices.Sorted(maps.Values(last))), err

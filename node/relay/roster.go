@@ -12,7 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/internal/rosters"
+	"github.com/gossip-price/gossip-price/node/internal/rostercheck"
 )
 
 // openRoster loads the roster file, if one is configured. The contract's owner may need days to remove a key;
@@ -51,13 +51,13 @@ const compareInterval = 10 * time.Second
 
 // rosterEvidence is what the last comparison says about whether the relay's roster is current.
 type rosterEvidence struct {
-	rosters.Comparison
+	rostercheck.Comparison
 	terms []contracts.Term // the contract's, as read before the comparison began
 	// disputed lists the nodes whose last response differed from this roster, even if they are unreachable now.
 	disputed []string
 }
 
-func (e rosterEvidence) after(c rosters.Comparison, terms []contracts.Term) rosterEvidence {
+func (e rosterEvidence) after(c rostercheck.Comparison, terms []contracts.Term) rosterEvidence {
 	disputed := slices.Clone(c.Different)
 	for _, node := range e.disputed {
 		if c.Roster == e.Roster && !slices.Contains(c.Same, node) && !slices.Contains(disputed, node) {
@@ -73,7 +73,7 @@ func (r *Relay) compareRosters(ctx context.Context, nodes []*api.Client) {
 	file := r.snapshot().roster
 	for pause := time.Duration(0); file != nil && global.Wait(ctx, pause); pause = compareInterval {
 		terms := r.snapshot().settings.Terms
-		comparison := rosters.Compare(ctx, nodes, file, api.ErrNotFound)
+		comparison := rostercheck.Compare(ctx, nodes, file, api.ErrNotFound)
 		check := comparison.Check
 		if check != r.snapshot().rosterCheck && check.State != health.OK {
 			r.Log.Warn("check the roster", "reason", check.Detail, "remedy", check.Remedy)

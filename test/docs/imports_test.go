@@ -59,10 +59,10 @@ func allowedImports() map[string][]string {
 		"node/internal/margin": {
 			"consensus", "consensus/signing", "node/health", "node/internal/agreement", "node/members",
 		},
-		"node/internal/rosters": {"consensus", "consensus/roster", "consensus/signing", "node/health", "node/members"},
+		"node/internal/rostercheck": {"consensus", "consensus/roster", "consensus/signing", "node/health", "node/members"},
 		"node/api": {
 			"consensus", "consensus/signing", "consensus/store", "node/health", "node/history", "node/members",
-			"consensus/roster", "node/internal/faultlog", "node/internal/rosters",
+			"consensus/roster", "node/internal/faultlog", "node/internal/rostercheck",
 		},
 		"node/dashboard": {
 			"node/internal/agreement", "node/internal/faultlog", "node/internal/margin",
@@ -84,7 +84,7 @@ func allowedImports() map[string][]string {
 		"node/relay": {
 			"consensus", "consensus/roster", "consensus/signing", "deploy/contracts", "global/config",
 			"global/transport", "node/api", "node/health", "node/internal/faultlog", "node/internal/remotekey",
-			"node/internal/rosters",
+			"node/internal/rostercheck",
 		},
 		"deploy/contracts/demo": {
 			"consensus/roster", "consensus/signing", "deploy/contracts", "global/config", "node/api", "node/devnet", "node/relay",

@@ -12,7 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/gossip"
-	"github.com/gossip-price/gossip-price/node/internal/past"
+	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 )
 
 // server serves peers' sync requests from the journal.
@@ -79,7 +79,7 @@ func (s *server) serveWant(ctx context.Context, _ peer.ID, request []byte) ([]by
 // stillCounts reports whether a requester with this node's roster would accept a certificate. It excludes
 // certificates accepted under a smaller quorum, or under a roster with additional members (rule 7.1).
 func (s *server) stillCounts(entry store.Entry) bool {
-	then := past.FromJournal(*entry.Term)
+	then := rosterhistory.FromJournal(*entry.Term)
 	term := s.policy.In(entry.Round)
 	return then.Satisfies(term) && len(then.Without(term)) == 0
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/node/internal/past"
+	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 )
 
 // rowVerifier verifies stored rows and collects the IDs of suspect ones. Each turn creates its own.
@@ -108,7 +108,7 @@ func (v *rowVerifier) verifyProof(row *consensus.Row, due *duePrice) error {
 	if due == nil || !errors.Is(err, global.ErrQuorum) || v.policy.Members().Dated() {
 		return err
 	}
-	savedTerm := past.FromJournal(due.certificate.Term)
+	savedTerm := rosterhistory.FromJournal(due.certificate.Term)
 	return consensus.NewVerifier(savedTerm.Has, savedTerm.Quorum).Verify(row)
 }
 

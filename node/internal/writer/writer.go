@@ -21,7 +21,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/internal/past"
+	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 	"github.com/gossip-price/gossip-price/node/internal/stagger"
 )
 
@@ -201,8 +201,8 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 
 // storeBatch stores a batch of prices with one SELECT and one INSERT (rule 8.4).
 func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []string) error {
-	// Rule 9.5: skip certificates that don't meet the quorum of their round. The reviewer will shelve them.
-	fails := func(kept store.Kept) bool { return !past.StillCounts(&t.Policy, kept.Certificate) }
+	// Rule 9.5: skip certificates that don't meet the quorum of their round. The reconciler will shelve them.
+	fails := func(kept store.Kept) bool { return !rosterhistory.StillCounts(&t.Policy, kept.Certificate) }
 	b := newBatch(t.Policy.Network, slices.DeleteFunc(slices.Clone(due), fails))
 	entries, err := t.Prices.Read(ctx, b.rows, extraIDs)
 	if err != nil {

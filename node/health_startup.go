@@ -14,16 +14,16 @@ import (
 // excuseStart returns the round up to which quorum_reached assumes that no price was needed. With
 // GP_DEVIATIONTHRESHOLD, a node can't know that until the next round. The journal remembers a start until a
 // quorum follows it, so that restarting again doesn't renew the excuse.
-func excuseStart(ctx context.Context, self identity, journal *store.Journal) consensus.Round {
-	if self.policy.DeviationThreshold == 0 {
+func excuseStart(ctx context.Context, env environment, journal *store.Journal) consensus.Round {
+	if env.policy.DeviationThreshold == 0 {
 		return 0
 	}
 	// Errors are left to the journal check, so that a node can start on a full disk.
-	if round, _ := journal.UnconfirmedStart(ctx); round != 0 && round <= self.currentRound() {
+	if round, _ := journal.UnconfirmedStart(ctx); round != 0 && round <= env.currentRound() {
 		return round
 	}
-	_ = journal.SetUnconfirmedStart(ctx, self.currentRound())
-	return self.currentRound()
+	_ = journal.SetUnconfirmedStart(ctx, env.currentRound())
+	return env.currentRound()
 }
 
 // excusedRound returns the result of excuseStart, lowered if the clock has been set back since.

@@ -20,7 +20,7 @@ import (
 // monitor surveys the network and runs the health checks. The checks, the log, the metrics, the API and the status
 // page all get their view of the network from it. It is safe for concurrent use.
 type monitor struct {
-	identity
+	environment
 	link     *link
 	members  *members.Members
 	verdicts func(now time.Time) [][]agreement.Verdict // nil on a bootstrap node

@@ -1,5 +1,5 @@
-// Package rosters compares the roster of a relay or mirror with the rosters that nodes report.
-package rosters
+// Package rostercheck compares the roster of a relay or mirror with the rosters that nodes report.
+package rostercheck
 
 import (
 	"context"

@@ -2,12 +2,15 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"math/bits"
 	"slices"
 
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/gaps"
 	"github.com/gossip-price/gossip-price/node/internal/margin"
 	"github.com/gossip-price/gossip-price/node/internal/remotekey"
 	"github.com/gossip-price/gossip-price/node/internal/writer"
@@ -74,4 +77,17 @@ func (n *Node) backlog(writing writer.State) health.Backlog {
 		backlog.Due = writing.Backlog.Since.Add(n.cfg.SettlePeriod)
 	}
 	return backlog
+}
+
+// describeGaps returns the periods that the database is missing, and the command that fills them all.
+func (n *Node) describeGaps() (periods []string, command string) {
+	found := n.gaps.Gaps()
+	if len(found) == 0 {
+		return nil, ""
+	}
+	for _, gap := range found {
+		after, before := global.RFC3339(gap.After.Start()), global.RFC3339(gap.Before.Start())
+		periods = append(periods, fmt.Sprintf("between %s and %s", after, before))
+	}
+	return periods, gaps.MirrorCommand(&n.cfg, found[0].After)
 }

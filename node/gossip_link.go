@@ -31,7 +31,7 @@ const maxNodes = 1024
 
 // joinNetwork starts the libp2p host, unless parts provides one, and joins the network with role's topics,
 // services and peers.
-func joinNetwork(self identity, parts Parts, opened *closer, role gossip.Config) (*link, error) {
+func joinNetwork(env environment, parts Parts, opened *closer, role gossip.Config) (*link, error) {
 	cache, err := lru.New[peer.ID, signing.Address](maxNodes)
 	if err != nil {
 		return nil, fmt.Errorf("create address cache: %w", err)
@@ -39,24 +39,24 @@ func joinNetwork(self identity, parts Parts, opened *closer, role gossip.Config)
 	addresses := addressCache{cache}
 	host := parts.Host
 	if host == nil {
-		host, err = startHost(self, addresses, parts.Metrics)
+		host, err = startHost(env, addresses, parts.Metrics)
 		if err != nil {
 			return nil, err
 		}
 		opened.add(host.Close)
 	}
-	role.Network = self.cfg.Network
-	role.Bootstrap = self.cfg.BootstrapAddr
-	role.Nodes = len(self.policy.Admitted(self.now()))
-	role.Log = self.log
+	role.Network = env.cfg.Network
+	role.Bootstrap = env.cfg.BootstrapAddr
+	role.Nodes = len(env.policy.Admitted(env.now()))
+	role.Log = env.log
 	network, err := gossip.New(host, role)
 	if err != nil {
 		return nil, err
 	}
 	opened.add(network.Close)
 	return &link{
-		policy:    self.policy,
-		log:       self.log,
+		policy:    env.policy,
+		log:       env.log,
 		host:      host,
 		network:   network,
 		addresses: addresses,
@@ -64,43 +64,43 @@ func joinNetwork(self identity, parts Parts, opened *closer, role gossip.Config)
 }
 
 // startHost starts the libp2p host that the settings describe. A nil registerer disables libp2p's metrics.
-func startHost(self identity, addresses addressCache, r prometheus.Registerer) (*gossip.Host, error) {
-	key, err := self.hostKey()
+func startHost(env environment, addresses addressCache, r prometheus.Registerer) (*gossip.Host, error) {
+	key, err := env.hostKey()
 	if err != nil {
 		return nil, fmt.Errorf("derive libp2p identity: %w", err)
 	}
 	maxPeers := 0 // the default
-	if self.cfg.Bootstrap {
+	if env.cfg.Bootstrap {
 		maxPeers = maxNodes
 	}
 	host, err := gossip.NewHost(gossip.HostConfig{
 		Key:        key,
-		Listen:     self.cfg.ConnectionAddr,
-		External:   self.cfg.ExternalAddr,
-		NetworkKey: self.cfg.NetworkKey,
-		Allow:      admission(self, addresses),
+		Listen:     env.cfg.ConnectionAddr,
+		External:   env.cfg.ExternalAddr,
+		NetworkKey: env.cfg.NetworkKey,
+		Allow:      admission(env, addresses),
 		MaxPeers:   maxPeers,
 		Metrics:    r,
 	})
 	if err != nil {
 		return nil, err
 	}
-	self.log.Info("host started", "peer_id", host.ID().String(), "announced", host.Addrs())
+	env.log.Info("host started", "peer_id", host.ID().String(), "announced", host.Addrs())
 	return host, nil
 }
 
 // admission returns the connection filter. It admits current and future members, bootstrap nodes and
 // explicitly allowed peers. In an open network it returns nil, which admits everyone.
-func admission(self identity, addresses addressCache) func(peer.ID) bool {
-	if self.policy.Open() {
+func admission(env environment, addresses addressCache) func(peer.ID) bool {
+	if env.policy.Open() {
 		return nil
 	}
 	return func(id peer.ID) bool {
-		now := self.now()
+		now := env.now()
 		isPeer := func(info peer.AddrInfo) bool { return info.ID == id }
-		return self.policy.Admits(addresses.of(id), now) || slices.Contains(self.cfg.AllowedPeers, id) ||
-			slices.ContainsFunc(self.cfg.BootstrapAddr, isPeer) &&
-				slices.ContainsFunc(BootstrapNodes(self.cfg.BootstrapAddr, self.policy, now), isPeer)
+		return env.policy.Admits(addresses.of(id), now) || slices.Contains(env.cfg.AllowedPeers, id) ||
+			slices.ContainsFunc(env.cfg.BootstrapAddr, isPeer) &&
+				slices.ContainsFunc(BootstrapNodes(env.cfg.BootstrapAddr, env.policy, now), isPeer)
 	}
 }
 

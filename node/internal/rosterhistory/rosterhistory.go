@@ -1,9 +1,9 @@
-// Package past determines the members, quorum and prices of earlier rounds.
+// Package rosterhistory determines the members and quorum of earlier rounds.
 //
 // A roster file contains the history of the members, and overrides whatever the node believed at the time. A plain list
 // describes only the present, so the node falls back on its journal, which records the members and quorum
 // with each certificate and at each startup.
-package past
+package rosterhistory
 
 import (
 	"cmp"

@@ -10,7 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/internal/copies"
+	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/test/forge"
 )
@@ -29,11 +29,11 @@ func TestIgnoredMessagesDoNotCountAsLoad(t *testing.T) {
 		// Computation takes no virtual time, so the delay is in the clock, which each validation reads once.
 		slowClock := func() time.Time { return <-time.After(validation) }
 		m := memory{
-			engine: consensus.NewEngine(policy, keys[0]),
-			gauge:  new(load.Gauge),
-			copies: copies.NewGate(policy.Stage(), nil),
+			engine:     consensus.NewEngine(policy, keys[0]),
+			gauge:      new(load.Gauge),
+			forwarding: forwarding.NewGate(policy.Stage(), nil),
 		}
-		topics := roundTopics(identity{policy: policy, now: slowClock}, m)
+		topics := roundTopics(environment{policy: policy, now: slowClock}, m)
 		observations, reports, attestations := topics[0].Validate, topics[1].Validate, topics[2].Validate
 
 		current := f.Encode(f.Observation(keys[1], policy.AttemptAt(time.Now()), time.Now(), "ETH-USD 1\n"))

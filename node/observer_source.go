@@ -27,17 +27,17 @@ type Source interface {
 }
 
 // openSource returns given or, if that is nil, a Source for the configured sources.
-func openSource(ctx context.Context, self identity, m memory, series *store.Series, given Source, opened *closer) Source {
+func openSource(ctx context.Context, env environment, m memory, series *store.Series, given Source, opened *closer) Source {
 	if given != nil {
 		return given
 	}
-	market := Market(self.cfg, self.now, func(name string, answers int, err error) {
-		self.log.Debug("source queried", "source", name, "answers", answers, "err", err)
+	market := Market(env.cfg, env.now, func(name string, answers int, err error) {
+		env.log.Debug("source queried", "source", name, "answers", answers, "err", err)
 		m.metrics.CountRequest(name, answers, err)
 		m.lastFetch.recordRequest(name, err)
 	})
-	if self.cfg.Feeds != nil { // otherwise no pair can be halted
-		market.LastSigned = lastSigned(ctx, self, m, series)
+	if env.cfg.Feeds != nil { // otherwise no pair can be halted
+		market.LastSigned = lastSigned(ctx, env, m, series)
 	}
 	opened.add(func() error {
 		market.Close()
@@ -48,16 +48,16 @@ func openSource(ctx context.Context, self identity, m memory, series *store.Seri
 
 // lastSigned looks up when each pair last had a price. It needs the database, because a halt can outlast GP_ARCHIVE.
 // If the database is unavailable, it falls back to the journal.
-func lastSigned(ctx context.Context, self identity, m memory, series *store.Series) func(price.Pair) time.Time {
+func lastSigned(ctx context.Context, env environment, m memory, series *store.Series) func(price.Pair) time.Time {
 	ctx, cancel := context.WithTimeout(ctx, fallbackTimeout)
 	defer cancel()
 	stored := map[price.Pair]time.Time{}
-	tickers, _ := series.Tickers(ctx, self.policy.Pairs, self.now()) // the store check reports errors
+	tickers, _ := series.Tickers(ctx, env.policy.Pairs, env.now()) // the store check reports errors
 	for _, ticker := range tickers {
 		stored[ticker.Pair] = ticker.Newest.Time
 	}
 	return func(pair price.Pair) time.Time {
-		latest, _ := m.history.Latest(pair, self.now())
+		latest, _ := m.history.Latest(pair, env.now())
 		return slices.MaxFunc([]time.Time{stored[pair], latest.RoundTime.Time}, time.Time.Compare)
 	}
 }

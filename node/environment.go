@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -12,16 +11,13 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/internal/devkeys"
-	"github.com/gossip-price/gossip-price/node/internal/remotekey"
 )
 
-// identity holds what every component needs: the settings, key, clock and logger. Only the roster file's
+// environment holds what every component needs: the settings, key, clock and logger. Only the roster file's
 // content changes at run time.
-type identity struct {
+type environment struct {
 	cfg        config.Config
 	policy     consensus.Policy
 	rosterFile *roster.File // backs policy.Dated; nil unless GP_SIGNERS is a file
@@ -34,10 +30,10 @@ type identity struct {
 // are noticed.
 const longestWait = time.Minute
 
-func loadIdentity(ctx context.Context, cfg config.Config, parts Parts) (identity, error) {
+func loadEnvironment(ctx context.Context, cfg config.Config, parts Parts) (environment, error) {
 	key, err := loadKey(ctx, cfg, parts.Log)
 	if err != nil {
-		return identity{}, err
+		return environment{}, err
 	}
 	policy := Policy(cfg)
 	cfg.Signers = policy.Roster // sorted, because nodes may list the members in any order
@@ -51,12 +47,12 @@ func loadIdentity(ctx context.Context, cfg config.Config, parts Parts) (identity
 	if cfg.SignersFile != "" {
 		rosterFile, err = roster.Open(cfg.SignersFile, cfg.MinimumSignerCount, parts.Now())
 		if err != nil {
-			return identity{}, err
+			return environment{}, err
 		}
 		policy.Dated = rosterFile
 	}
 	log := slog.New(namingHandler{Handler: parts.Log.Handler(), self: key.Address(), roster: policy.Members})
-	return identity{
+	return environment{
 		cfg:        cfg,
 		policy:     policy,
 		rosterFile: rosterFile,
@@ -89,60 +85,55 @@ func Policy(cfg config.Config) consensus.Policy {
 }
 
 // Address returns the node's signer address.
-func (i *identity) Address() signing.Address { return i.key.Address() }
+func (e *environment) Address() signing.Address { return e.key.Address() }
 
-func (i *identity) currentTerm() roster.Term { return i.policy.At(i.now()) }
+func (e *environment) currentTerm() roster.Term { return e.policy.At(e.now()) }
 
-func (i *identity) currentRound() consensus.Round { return i.policy.RoundAt(i.now()) }
+func (e *environment) currentRound() consensus.Round { return e.policy.RoundAt(e.now()) }
 
 // roundAgo returns the current round minus d. It clamps at 1970, which is where a clock without a battery
 // starts.
-func (i *identity) roundAgo(d time.Duration) consensus.Round {
-	running := i.currentRound()
+func (e *environment) roundAgo(d time.Duration) consensus.Round {
+	running := e.currentRound()
 	return running - min(running, consensus.Round(d/time.Second))
 }
 
-// PeerID returns the libp2p peer ID for a key. The peer ID and the signer address derive from the same public
-// key.
-func PeerID(key signing.Key) (peer.ID, error) {
-	hostKey, err := remotekey.Identity(key, signing.Key{})
-	if err != nil {
-		return "", fmt.Errorf("derive peer ID: %w", err)
-	}
-	return peer.IDFromPrivateKey(hostKey)
+// namingHandler adds roster names to log records: node_name for this node, and KEY_name for each attribute
+// that is a peer ID. It looks them up for every record, so that they follow a roster reload.
+type namingHandler struct {
+	slog.Handler
+	self   signing.Address
+	roster func() *roster.Roster
 }
 
-// PeerAddress returns the signer address for a peer ID. Both derive from the same public key.
-func PeerAddress(id peer.ID) (signing.Address, error) {
-	public, err := gossip.PublicKey(id)
-	if err != nil {
-		return signing.Address{}, err
+func (h namingHandler) Handle(ctx context.Context, r slog.Record) error {
+	names := h.roster().Names()
+	if len(names) == 0 {
+		return h.Handler.Handle(ctx, r)
 	}
-	return signing.PublicKeyAddress(public)
+	named := slog.NewRecord(r.Time, r.Level, r.Message, r.PC)
+	addName := func(key string, a signing.Address) {
+		if name := names[a]; name != "" {
+			named.AddAttrs(slog.String(key+"_name", name))
+		}
+	}
+	addName("node", h.self)
+	for attr := range r.Attrs {
+		named.AddAttrs(attr)
+		if id, isPeer := attr.Value.Any().(peer.ID); isPeer {
+			address, _ := PeerAddress(id) // zero if the peer has none
+			addName(attr.Key, address)
+		}
+	}
+	return h.Handler.Handle(ctx, named)
 }
 
-// A scheduled roster change needs no action when it takes effect, because every component calls Policy.In.
-// The functions below handle edits to the roster file.
-
-// watchRoster calls changed whenever the roster file's content changes, until ctx is canceled.
-func (i *identity) watchRoster(ctx context.Context, changed func()) {
-	if i.rosterFile != nil {
-		i.rosterFile.Watch(ctx, i.now, i.log, changed)
-	}
+func (h namingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	h.Handler = h.Handler.WithAttrs(attrs)
+	return h
 }
 
-// rosterErr returns why the roster file could not be applied, or nil.
-func (i *identity) rosterErr() error {
-	if i.rosterFile == nil {
-		return nil
-	}
-	return i.rosterFile.Err()
-}
-
-// applyRoster notifies the node's components that the roster file has changed.
-func (n *Node) applyRoster() {
-	n.link.network.Search() // look for newly admitted members
-	n.metrics.LabelMembers(n.policy.Admitted(n.now()))
-	global.Notify(n.heartbeater.wake)
-	global.Notify(n.rosterChanged)
+func (h namingHandler) WithGroup(name string) slog.Handler {
+	h.Handler = h.Handler.WithGroup(name)
+	return h
 }

@@ -14,14 +14,40 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/internal/logattr"
-	"github.com/gossip-price/gossip-price/node/internal/past"
+	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 )
 
-// reviewer reconciles the journal with the roster, at startup and whenever the roster file changes. A node
+// A scheduled roster change needs no action when it takes effect, because every component calls Policy.In.
+// The functions below handle edits to the roster file.
+
+// watchRoster calls changed whenever the roster file's content changes, until ctx is canceled.
+func (e *environment) watchRoster(ctx context.Context, changed func()) {
+	if e.rosterFile != nil {
+		e.rosterFile.Watch(ctx, e.now, e.log, changed)
+	}
+}
+
+// rosterErr returns why the roster file could not be applied, or nil.
+func (e *environment) rosterErr() error {
+	if e.rosterFile == nil {
+		return nil
+	}
+	return e.rosterFile.Err()
+}
+
+// applyRoster notifies the node's components that the roster file has changed.
+func (n *Node) applyRoster() {
+	n.link.network.Search() // look for newly admitted members
+	n.metrics.LabelMembers(n.policy.Admitted(n.now()))
+	global.Notify(n.heartbeater.wake)
+	global.Notify(n.rosterChanged)
+}
+
+// rosterReconciler checks the journal against the roster, at startup and whenever the roster file changes. A node
 // that received a roster change late may have certificates that fall short of their round's quorum. The
-// reviewer shelves those, and has the syncer fetch replacements (rule 9.5).
-type reviewer struct {
-	identity
+// reconciler shelves those, and has the syncer fetch replacements (rule 9.5).
+type rosterReconciler struct {
+	environment
 	memory
 	journal *store.Journal
 	keeper  *keeper
@@ -31,21 +57,21 @@ type reviewer struct {
 const (
 	// shelveBatch is the number of rounds whose certificates are shelved in one transaction.
 	shelveBatch = 64
-	// reviewRetry is the delay before retrying a failed review.
-	reviewRetry = time.Minute
+	// reconcileRetry is the delay before retrying after a failure.
+	reconcileRetry = time.Minute
 )
 
-func newReviewer(self identity, m memory, journal *store.Journal, k *keeper, s *catchup.Syncer) *reviewer {
-	return &reviewer{identity: self, memory: m, journal: journal, keeper: k, syncer: s}
+func newRosterReconciler(env environment, m memory, journal *store.Journal, k *keeper, s *catchup.Syncer) *rosterReconciler {
+	return &rosterReconciler{environment: env, memory: m, journal: journal, keeper: k, syncer: s}
 }
 
-// Run reviews the journal at startup and whenever it is woken, until ctx is canceled.
-func (r *reviewer) Run(ctx context.Context) {
+// Run reconciles the journal at startup and whenever it is woken, until ctx is canceled.
+func (r *rosterReconciler) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := errors.Join(r.shelveWithoutQuorum(ctx), r.restoreWithQuorum(ctx))
 		if err != nil && ctx.Err() == nil {
 			r.log.Warn("failed to reconcile journal with roster", "err", err)
-			global.Wait(ctx, reviewRetry)
+			global.Wait(ctx, reconcileRetry)
 			continue
 		}
 		select {
@@ -57,7 +83,7 @@ func (r *reviewer) Run(ctx context.Context) {
 }
 
 // shelveWithoutQuorum shelves the certificates that fall short of their round's quorum.
-func (r *reviewer) shelveWithoutQuorum(ctx context.Context) error {
+func (r *rosterReconciler) shelveWithoutQuorum(ctx context.Context) error {
 	if !r.policy.Members().Dated() { // no certificate could fail, so skip the reads
 		return nil
 	}
@@ -79,8 +105,8 @@ func (r *reviewer) shelveWithoutQuorum(ctx context.Context) error {
 
 // suspectRounds returns the rounds with certificates that were accepted under a different roster. It normally finds
 // none, without listing the journal.
-func (r *reviewer) suspectRounds(ctx context.Context) (rounds []consensus.Round, err error) {
-	isSuspect := func(e store.Entry) bool { return !past.FromJournal(*e.Term).Equal(r.policy.In(e.Round)) }
+func (r *rosterReconciler) suspectRounds(ctx context.Context) (rounds []consensus.Round, err error) {
+	isSuspect := func(e store.Entry) bool { return !rosterhistory.FromJournal(*e.Term).Equal(r.policy.In(e.Round)) }
 	until := consensus.Round(math.MaxInt64)
 	for _, period := range slices.Backward(r.policy.Members().Periods()) {
 		from := consensus.Round(max(0, period.From.Unix()))
@@ -101,7 +127,7 @@ func (r *reviewer) suspectRounds(ctx context.Context) (rounds []consensus.Round,
 	return slices.Compact(rounds), nil
 }
 
-func (r *reviewer) findWithoutQuorum(
+func (r *rosterReconciler) findWithoutQuorum(
 	ctx context.Context, rounds []consensus.Round,
 ) (failing []*consensus.Certificate, err error) {
 	// A round has at most one certificate per pair. maxPerRound allows for pairs since removed from GP_PAIRS.
@@ -112,7 +138,7 @@ func (r *reviewer) findWithoutQuorum(
 			return nil, err
 		}
 		for _, kept := range list {
-			if !past.StillCounts(&r.policy, kept.Certificate) {
+			if !rosterhistory.StillCounts(&r.policy, kept.Certificate) {
 				failing = append(failing, kept.Certificate)
 			}
 		}
@@ -120,7 +146,7 @@ func (r *reviewer) findWithoutQuorum(
 	return failing, nil
 }
 
-func (r *reviewer) shelve(ctx context.Context, failing []*consensus.Certificate) error {
+func (r *rosterReconciler) shelve(ctx context.Context, failing []*consensus.Certificate) error {
 	if len(failing) == 0 {
 		return nil
 	}
@@ -143,7 +169,7 @@ func (r *reviewer) shelve(ctx context.Context, failing []*consensus.Certificate)
 
 // restoreWithQuorum restores shelved certificates that have a quorum again, which happens when a wrong roster
 // file is corrected.
-func (r *reviewer) restoreWithQuorum(ctx context.Context) error {
+func (r *rosterReconciler) restoreWithQuorum(ctx context.Context) error {
 	var from int64
 	for {
 		page, err := r.journal.Shelved(ctx, from)
@@ -163,6 +189,6 @@ func (r *reviewer) restoreWithQuorum(ctx context.Context) error {
 	}
 }
 
-func (r *reviewer) isUnconfiguredPair(pair price.Pair) bool {
+func (r *rosterReconciler) isUnconfiguredPair(pair price.Pair) bool {
 	return !slices.Contains(r.policy.Pairs, pair)
 }

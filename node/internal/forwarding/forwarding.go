@@ -1,4 +1,4 @@
-// Package copies decides whether a node forwards other nodes' round messages. See rules 5.1 to 5.3 in
+// Package forwarding decides whether a node forwards other nodes' round messages. See rules 5.1 to 5.3 in
 // docs/internals/protocol.md.
 //
 // Every node sends its own messages directly to all its peers. If the peers forward them too, a message in a
@@ -8,7 +8,7 @@
 //
 // The cost is that a connection that fails silently delays a message by one stage at each intermediate node. A busy
 // node drops its copies at once, so if several connections fail together, it can lose rounds until it detects that.
-package copies
+package forwarding
 
 import (
 	"sync"

@@ -1,21 +1,21 @@
-package copies_test
+package forwarding_test
 
 import (
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/gossip-price/gossip-price/node/internal/copies"
+	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 )
 
 const wait = time.Second
 
 // gateAfter returns a gate that has seen the given fast or slow attempts. A goroutine releases overdue messages
 // until the test ends.
-func gateAfter(t *testing.T, state copies.State, fast ...bool) *copies.Gate {
+func gateAfter(t *testing.T, state forwarding.State, fast ...bool) *forwarding.Gate {
 	t.Helper()
 	wake := make(chan struct{}, 1)
-	gate := copies.NewGate(wait, wake)
+	gate := forwarding.NewGate(wait, wake)
 	for _, s := range fast {
 		gate.EndAttempt(s)
 	}
@@ -34,25 +34,25 @@ func gateAfter(t *testing.T, state copies.State, fast ...bool) *copies.Gate {
 
 func TestGateDropsCopiesOnlyIfConnectedAndFastOrBusy(t *testing.T) {
 	t.Parallel()
-	connected := copies.State{Connected: true}
+	connected := forwarding.State{Connected: true}
 	fast := []bool{true, true, true}
-	certify := (*copies.Gate).Certified
-	nothing := func(*copies.Gate) {}
+	certify := (*forwarding.Gate).Certified
+	nothing := func(*forwarding.Gate) {}
 	synctest.Test(t, func(t *testing.T) {
 		for name, c := range map[string]struct {
-			state     copies.State
+			state     forwarding.State
 			fast      []bool
-			then      func(*copies.Gate)
+			then      func(*forwarding.Gate)
 			forwarded bool
 			after     time.Duration
 		}{
 			"fast":                     {connected, fast, certify, false, 0},
 			"fast, no certificate":     {connected, fast, nothing, true, wait},
-			"fast, but closed":         {connected, fast, (*copies.Gate).Close, true, 0},
+			"fast, but closed":         {connected, fast, (*forwarding.Gate).Close, true, 0},
 			"not fast for long enough": {connected, []bool{true, true, false, true, true}, certify, true, 0},
-			"fast, not connected":      {copies.State{}, fast, certify, true, 0},
-			"busy":                     {copies.State{Connected: true, Busy: true}, nil, nothing, false, 0},
-			"busy and not connected":   {copies.State{Busy: true}, nil, certify, true, 0},
+			"fast, not connected":      {forwarding.State{}, fast, certify, true, 0},
+			"busy":                     {forwarding.State{Connected: true, Busy: true}, nil, nothing, false, 0},
+			"busy and not connected":   {forwarding.State{Busy: true}, nil, certify, true, 0},
 		} {
 			gate := gateAfter(t, c.state, c.fast...)
 			began := time.Now()
@@ -71,11 +71,11 @@ func TestGateDropsCopiesOnlyIfConnectedAndFastOrBusy(t *testing.T) {
 func TestGateStopsWaitingAfterTimeoutOrClose(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		for want, before := range map[time.Duration]func(*copies.Gate){
-			wait: (*copies.Gate).Certified,
-			0:    (*copies.Gate).Close,
+		for want, before := range map[time.Duration]func(*forwarding.Gate){
+			wait: (*forwarding.Gate).Certified,
+			0:    (*forwarding.Gate).Close,
 		} {
-			gate := gateAfter(t, copies.State{Connected: true}, true, true, true)
+			gate := gateAfter(t, forwarding.State{Connected: true}, true, true, true)
 			before(gate)
 			began := time.Now()
 			for range 3 {
