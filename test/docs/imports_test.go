@@ -168,3 +168,19 @@ func TestDockerignoreAllowsAllSourcePackages(t *testing.T) {
 		}
 	}
 }
+
+func TestArchitectureListsInternalPackages(t *testing.T) {
+	t.Parallel()
+	const page = "docs/internals/architecture.md"
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-buildvcs=false", "-find", root+"...").Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	text := read(t, page)
+	shorten := strings.NewReplacer(module+"node/internal/", "", module+"cmd/gossip-price/internal/", "", module, "")
+	for name := range strings.FieldsSeq(string(out)) {
+		if strings.Contains(name, "/internal/") && !strings.Contains(text, "| `"+shorten.Replace(name)+"` |") {
+			t.Errorf("%s has no line for %s", page, name)
+		}
+	}
+}
