@@ -9,6 +9,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/global/source/internal/rules"
 )
 
 // FetchAtStartup is Fetch for the round in which a node starts. No later round reuses its responses, although a
@@ -59,7 +60,7 @@ func (f *fetch) oldPairs(tested []*feed) (old []price.Pair) {
 	// The market may have moved since an old price, so only a gap of more than 100% counts as a disagreement.
 	lenient := &fetch{
 		Market:  &Market{Config: Config{Now: f.Now, MaxDeviation: 1_000_000}},
-		results: map[*listing]sourceResult{},
+		results: map[*listing]rules.Result{},
 	}
 	for l, result := range f.results {
 		if isOld(result) {
@@ -78,4 +79,6 @@ func (f *fetch) oldPairs(tested []*feed) (old []price.Pair) {
 	return old
 }
 
-func isOld(r sourceResult) bool { return errors.Is(r.Err, errStale) || errors.Is(r.Err, errStaleCopy) }
+func isOld(r rules.Result) bool {
+	return errors.Is(r.Err, rules.ErrStale) || errors.Is(r.Err, errStaleCopy)
+}

@@ -1,4 +1,4 @@
-package source
+package rules
 
 import (
 	"errors"
@@ -16,7 +16,7 @@ var errDisputed = errors.New("the primary source was contradicted earlier, and n
 
 // primaryOf returns the first source's price, unless the other sources show that it is wrong. They can only block
 // that price, never replace it. If they are all down and none has objected earlier, it goes unchecked.
-func primaryOf(results []sourceResult, ppm uint64, objectors []string) (price.Price, error) {
+func primaryOf(results []Result, ppm uint64, objectors []string) (price.Price, error) {
 	primary := results[0]
 	p := primary.Price
 	others := withObjectingBooks(results[1:], p, ppm)
@@ -38,7 +38,7 @@ func primaryOf(results []sourceResult, ppm uint64, objectors []string) (price.Pr
 
 	// A single source can block the price only if no independent source confirms it. A leg can't be the cause of a
 	// disagreement between its own sources, so any support settles that, as it does between direct sources.
-	isOverruled := func(other sourceResult) bool {
+	isOverruled := func(other Result) bool {
 		isSettledWithinLeg := legOf(other) == legOf(primary) && hasSupport
 		return isSettledWithinLeg || isConfirmed(results, p, ppm)
 	}
@@ -58,7 +58,7 @@ func primaryOf(results []sourceResult, ppm uint64, objectors []string) (price.Pr
 		if !slices.Contains(objectors, other.Source) {
 			continue
 		}
-		isMerelyScattered := isSurrounded && hasBook(other)
+		isMerelyScattered := isSurrounded && HasPriceOrBook(other)
 		isAnswered := supports(other, p, ppm) || isMerelyScattered
 		if !isAnswered && !isOverruled(other) {
 			return price.Price{}, errDisputed
@@ -68,7 +68,7 @@ func primaryOf(results []sourceResult, ppm uint64, objectors []string) (price.Pr
 }
 
 // isOutvoted reports whether at least two of the others agree with their median, and p doesn't.
-func isOutvoted(p price.Price, others []sourceResult, ppm uint64) bool {
+func isOutvoted(p price.Price, others []Result, ppm uint64) bool {
 	rest := agreementOf(others, ppm)
 	return rest.near >= 2 && !p.Within(rest.median, ppm)
 }
@@ -80,15 +80,15 @@ func isGross(a, b price.Price, ppm uint64) bool {
 
 // objectorsAfter returns the objectors for a feed's next fetch. A price ends the dispute. So does a restart, because
 // objectors are kept only in memory.
-func objectorsAfter(q *quote, objectors []string, ppm uint64) []string {
+func objectorsAfter(q *Quote, objectors []string, ppm uint64) []string {
 	if !q.Price.IsZero() {
 		return nil
 	}
 	if !errors.Is(q.Err, errDisagree) {
 		return objectors
 	}
-	for _, s := range q.results {
-		objects := hasBook(s) && !supports(s, q.results[0].Price, ppm)
+	for _, s := range q.Results {
+		objects := HasPriceOrBook(s) && !supports(s, q.Results[0].Price, ppm)
 		if objects && !slices.Contains(objectors, s.Source) {
 			objectors = append(objectors, s.Source)
 		}

@@ -1,0 +1,75 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/gossip-price/gossip-price/global/internal/feeds"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// independent returns one result per independent source. A wrong leg makes all of its sources wrong in the same
+// way, so those that share a doubtful leg count as one: the one with their median price, or the primary source.
+func (r rule) independent(results []Result, ppm uint64) []Result {
+	for _, leg := range doubtfulLegs(results, ppm) {
+		usesLeg := func(s Result) bool { return legOf(s) == leg }
+		group := filter(results, func(s Result) bool { return usesLeg(s) && !IsUnlisted(s) })
+		median := agreementOf(group, 0).median
+		kept := slices.IndexFunc(group, func(s Result) bool { return s.Price == median })
+		if r != medianRule && usesLeg(results[0]) {
+			kept = 0
+		}
+		first := slices.IndexFunc(results, usesLeg)
+		outsiders := slices.DeleteFunc(slices.Clone(results), usesLeg)
+		results = slices.Insert(outsiders, first, group[kept])
+	}
+	return results
+}
+
+// doubtfulLegs returns the legs whose price may be wrong. Even a trusted leg is doubtful
+// against two direct sources that agree, because a leg can lag behind them in a depeg.
+//
+// That holds at any distance, even beyond a tolerance. The cost is that if a pair's only two direct sources freeze at
+// the same price, they overrule the converted ones, and that price is still signed.
+func doubtfulLegs(results []Result, ppm uint64) (legs []*price.Quote) {
+	for _, result := range results {
+		leg := legOf(result)
+		isInUse := leg != nil && !leg.Price.IsZero() && !IsUnlisted(result)
+		if !isInUse || slices.Contains(legs, leg) {
+			continue
+		}
+		if !isTrusted(leg, ppm) || twoDirectAgree(results, ppm) {
+			legs = append(legs, leg)
+		}
+	}
+	return legs
+}
+
+func twoDirectAgree(results []Result, ppm uint64) bool {
+	return mostAgreeing(filter(results, isDirect), ppm) >= 2
+}
+
+// isTrusted reports whether neither one wrong source nor reused responses alone can have set a leg's price.
+func isTrusted(leg *price.Quote, ppm uint64) bool {
+	sources := fromSourcePrices(leg.Sources)
+	hasLivePrice := func(s Result) bool { return !s.Reused && hasPrice(s) }
+	if !slices.ContainsFunc(sources, hasLivePrice) {
+		return false
+	}
+	all := agreementOf(sources, 0)
+	isMedianOfEnough := all.priced >= feeds.MinTolerant && all.median == leg.Price
+	return isMedianOfEnough || isConfirmed(sources, leg.Price, ppm)
+}
+
+// isConfirmed reports whether two independent sources agree with p. It recurses through isTrusted only once,
+// because a leg's own sources are all direct.
+func isConfirmed(results []Result, p price.Price, ppm uint64) bool {
+	agreeing := filter(results, func(s Result) bool { return s.Price.Within(p, ppm) })
+	return len(medianRule.independent(agreeing, ppm)) >= 2
+}
+
+// isOpposedByDirect reports whether more direct sources agree on another price than on p, which may be zero.
+func isOpposedByDirect(results []Result, p price.Price, ppm uint64) bool {
+	direct := filter(results, isDirect)
+	opposed := filter(direct, func(s Result) bool { return !s.Price.Within(p, ppm) })
+	return mostAgreeing(opposed, ppm) > countNear(direct, p, ppm)
+}
