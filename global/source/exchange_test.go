@@ -2,14 +2,13 @@ package source_test
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"pgregory.net/rapid"
 
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
@@ -195,74 +194,6 @@ func TestEveryExchangeWorksAgainstTheReplay(t *testing.T) {
 	}
 }
 
-// Up to two of four sources report the same wrong price, which is off by up to 20%. The honest sources are up to 0.2%
-// apart. Each rule must return a price near the honest ones, or none.
-func TestRulesResistColludingSources(t *testing.T) {
-	t.Parallel()
-	const one = 10_000 // ppm
-	rapid.Check(t, func(t *rapid.T) {
-		truth, err := price.Parse(fmt.Sprint(rapid.Uint32Range(1, 100_000_000).Draw(t, "truth")))
-		if err != nil {
-			t.Fatal(err)
-		}
-		faulty := rapid.IntRange(0, 2).Draw(t, "liars")
-		silent := faulty == 0 && rapid.Bool().Draw(t, "silent")
-		skew := rapid.Uint64Range(800_000, 1_200_000).Draw(t, "lie")
-		prices := make([]price.Price, 4)
-		var honest []price.Price
-		for i, place := range rapid.Permutation([]int{0, 1, 2, 3}).Draw(t, "order") {
-			prices[place] = truth.Times(rapid.Uint64Range(999_000, 1_001_000).Draw(t, "spread"), 1_000_000)
-			switch {
-			case i < faulty:
-				prices[place] = truth.Times(skew, 1_000_000)
-			case silent && i == 0:
-				prices[place] = price.Price{}
-			default:
-				honest = append(honest, prices[place])
-			}
-		}
-		lowest, highest := slices.MinFunc(honest, price.Price.Compare), slices.MaxFunc(honest, price.Price.Compare)
-		between := func(p price.Price) bool { return p.Compare(lowest) >= 0 && p.Compare(highest) <= 0 }
-		near := func(p price.Price) bool { return between(p) || p.Within(lowest, one) || p.Within(highest, one) }
-
-		first := source.First.Decide(prices, 0, one)
-		if !first.IsZero() && (first != prices[0] || !near(first)) {
-			t.Errorf("First of %v = %s, want none, or the primary's price if it is near the honest ones", prices, first)
-		}
-		if first.IsZero() && faulty == 0 && !prices[0].IsZero() {
-			t.Errorf("First of %v gave no price, want one because no source is faulty", prices)
-		}
-		median := source.Median.Decide(prices, 0, one)
-		if !median.IsZero() && !near(median) || faulty < 2 && !between(median) {
-			t.Errorf("Median of %v = %s, want a price within or near %s to %s", prices, median, lowest, highest)
-		}
-		for _, rule := range []source.Rule{source.First, source.Median} {
-			if p := rule.Decide(prices, 4, one); silent && !p.IsZero() {
-				t.Errorf("%s of %v with a minimum of 4 sources = %s, want no price", rule, prices, p)
-			}
-		}
-	})
-}
-
-// The first price is the primary's. There is no price if the primary fails, if two other sources agree on a price
-// more than GP_MAXDEVIATION (here 1%) from it, or if one source differs grossly and none confirms the primary.
-func TestFirstRuleVetoesAContradictedPrimary(t *testing.T) {
-	t.Parallel()
-	for prices, want := range map[string]string{
-		"100": "100", "100 105": "100", "100 150": "0", "100 150 200": "0", "100 150 150": "0", "100 101 150": "100", "0 100 100": "0",
-		"100 150 150 100": "0", "150 100 150 100": "0", "100 99 150 101": "100", "101 100 100": "101", "102 100 100": "0",
-	} {
-		var list []price.Price
-		for text := range strings.FieldsSeq(prices) {
-			p, _ := price.Parse(text) // 0 means no price
-			list = append(list, p)
-		}
-		if got := source.First.Decide(list, 0, 10_000); got.String() != want {
-			t.Errorf("first of %s: %s, want %s", prices, got, want)
-		}
-	}
-}
-
 // The bodies have the shape of recorded bulk responses. Only the first of the requested pairs is listed.
 func TestFetchParsesEachExchangesBulkResponse(t *testing.T) {
 	t.Parallel()
@@ -326,6 +257,34 @@ func TestFetchUsesEachExchangesOwnSymbols(t *testing.T) {
 				if got := strings.Join(slices.Compact(w.requests), " "); got != want {
 					t.Errorf("got the requests %q, want %q", got, want)
 				}
+			})
+		})
+	}
+}
+
+func TestFetchRejectsStaleCachedResponses(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		age  string
+		date time.Duration // how long ago
+		want string
+	}{
+		{"2400", 0, "stale"},
+		{"", 40 * time.Minute, "stale"},
+		{"99999999999999999999", 0, "stale"},
+		{"121", 0, "stale"},
+		{"100", 100 * time.Second, "3280.25"}, // both headers describe the same age
+		{"soon", -time.Hour, "3280.25"},
+	} {
+		t.Run(fmt.Sprint(c.age, " ", c.date), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				w := newTestMarket(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
+					w.Header().Set("Age", c.age)
+					w.Header().Set("Date", time.Now().Add(-c.date).UTC().Format(http.TimeFormat))
+					respondWith(200, usd)(w, r)
+				})
+				w.expect(t, "ETH-USD", c.want)
 			})
 		})
 	}

@@ -9,8 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -40,18 +38,6 @@ func withFeeds(t *testing.T, c source.Config, text string) source.Config {
 	}
 	c.Feeds = file
 	return c
-}
-
-// newBooks parses "kraken bitstamp: ETH-USD=3200; gemini: down". Later markets add to earlier ones.
-func newBooks(text string) *books {
-	b := &books{markets: map[string]string{}}
-	for part := range strings.SplitSeq(text, ";") {
-		exchanges, markets, _ := strings.Cut(part, ":")
-		for name := range strings.FieldsSeq(exchanges) {
-			b.set(name, strings.TrimSpace(b.markets[name]+markets))
-		}
-	}
-	return b
 }
 
 func TestConvertedSourcesArePricedThroughALeg(t *testing.T) {
@@ -150,35 +136,6 @@ func TestConvertedSourcesArePricedThroughALeg(t *testing.T) {
 			})
 		})
 	}
-}
-
-// However many sources share a wrong leg, and whichever sources fail, they and one wrong direct book never outvote two
-// direct books that agree. Nor can a price win that most sources contradict.
-func TestWrongLegNeverWins(t *testing.T) {
-	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
-		count := func(name string, least, most int) int { return rapid.IntRange(least, most).Draw(t, name) }
-		right, _ := price.Parse("100")
-		wrong := right.Times(rapid.SampledFrom([]uint64{1, 900, 1030, 1_000_000}).Draw(t, "error"), 1000)
-		leg := &price.Quote{Price: right, Sources: slices.Repeat([]price.SourcePrice{{Price: right}}, count("leg", 1, 2))}
-		direct := func(p price.Price, n int) []price.SourcePrice {
-			return slices.Repeat([]price.SourcePrice{{Price: p}}, n)
-		}
-		converted := func(p price.Price, n int) []price.SourcePrice {
-			return slices.Repeat([]price.SourcePrice{{Price: p, Conversion: &price.Conversion{Leg: leg}}}, n)
-		}
-		failed := slices.Repeat([]price.SourcePrice{{Err: source.ErrSource}}, count("failed", 0, 3))
-		rule := rapid.SampledFrom([]source.Rule{source.First, source.Median}).Draw(t, "rule")
-		for _, results := range [][]price.SourcePrice{
-			slices.Concat(failed, direct(right, 2), direct(wrong, count("wrong", 0, 1)), converted(wrong, count("converted", 1, 9))),
-			slices.Concat(failed, direct(right, count("right", 0, 2)), converted(right, 2), converted(wrong, 1)),
-			slices.Concat(failed, direct(right, count("right", 0, 2)), converted(right, 2), direct(wrong, 1)),
-		} {
-			if got := rule.Combine(rapid.Permutation(results).Draw(t, "order")); got == wrong {
-				t.Errorf("rule %s chose the wrong price %s, want %s or none", rule, got, right)
-			}
-		}
-	})
 }
 
 func TestLegPriceIsNotReusedAcrossFetches(t *testing.T) {
@@ -450,21 +407,6 @@ func TestConvertedQuoteIsNotTheCoin(t *testing.T) {
 	}
 }
 
-// Sources that share an unconfirmed leg don't outvote those with another leg, however many they are.
-func TestUnconfirmedLegDoesNotOutvoteAnotherLeg(t *testing.T) {
-	t.Parallel()
-	for _, rule := range []string{"first", "median"} {
-		synctest.Test(t, func(t *testing.T) {
-			c := withFeeds(t, source.Config{}, `
-pairs:
-  BNB-USD: {sources: [binance:USDT, okx:USDT, gate:USDT, kucoin:USDC, htx:USDC], rule: `+rule+`}
-  USDT-USD: {sources: [gemini]}`)
-			b := newBooks("gemini: USDT-USD=0.95; kraken bitstamp: USDC-USD=1; binance okx gate: BNB-USDT=600; kucoin htx: BNB-USDC=600")
-			newTestMarket(t, c, b.ServeHTTP).expect(t, "BNB-USD", "disagree")
-		})
-	}
-}
-
 // doctor's advice for a national currency doesn't convert with the coin of the same name.
 func TestSuggestConvertsWithTheCurrency(t *testing.T) {
 	t.Parallel()
@@ -474,6 +416,30 @@ func TestSuggestConvertsWithTheCurrency(t *testing.T) {
 		advice := w.Suggest(t.Context(), []price.Quote{w.expect(t, "XYZ-GEL", "no price")})["XYZ-GEL"]
 		if !strings.Contains(advice, "XYZ-GEL at 12000.") {
 			t.Errorf("got the advice %q, want a price of 12000", advice)
+		}
+	})
+}
+
+// An outage of the source that contradicts the primary must not let the wrong price through.
+func TestContradictionOutlastsOutage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := &books{markets: map[string]string{"coinbase": "COIN-USD=0.00028"}}
+		w := newTestMarket(t, source.Config{Sources: defaults}, b.ServeHTTP)
+		for _, step := range [][2]string{
+			{"COIN-USD=1.12", "contradicts"},
+			{"down", "contradicted"},
+			{"down", "contradicted"},
+			{"COIN-USD=0.00028", "0.00028"},
+			{"down", "0.00028"},
+			{"COIN-USD=1.1..1.2", "contradicts"},
+			{"down", "contradicted"},
+			{"COIN-USD=0.00027..0.00029", "0.00028"},
+			{"COIN-USD=1.12", "contradicts"},
+			{"", "contradicted"}, // delisted
+		} {
+			b.set("kraken", step[0])
+			w.expect(t, "COIN-USD", step[1])
 		}
 	})
 }

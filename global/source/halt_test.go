@@ -20,13 +20,10 @@ const haltSources = `
 sources:
   open: &api {url: "http://api.test/open", price: "$.p", time: $.at, halt_if: $.halted, pair: EUR-USD}
   open2: *api
-  high: {<<: *api, url: "http://api.test/high"}
-  shut: &shut {url: "http://api.test/shut", price: "$.p", halt_if: $.halted, pair: EUR-USD}
-  shut2: *shut
+  shut: {url: "http://api.test/shut", price: "$.p", halt_if: $.halted, pair: EUR-USD}
   plain: &plain {url: "http://api.test/open", price: "$.p", pair: EUR-USD}
   plain2: *plain
-  stale: &stale {url: "http://api.test/stale", price: "$.p", time: $.at, pair: EUR-USD}
-  stale2: *stale
+  stale: {url: "http://api.test/stale", price: "$.p", time: $.at, pair: EUR-USD}
   down: {<<: *api, url: "http://api.test/down"}
   eth: {<<: *api, pair: ETH-USD}
   eth-down: {<<: *api, url: "http://api.test/down", pair: ETH-USD}
@@ -38,8 +35,6 @@ func serveMarketStates(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/open":
 		fmt.Fprintf(w, `{"p": 1.1, "at": %d, "halted": false}`, now)
-	case "/high":
-		fmt.Fprintf(w, `{"p": 2, "at": %d, "halted": false}`, now)
 	case "/shut":
 		fmt.Fprint(w, `{"halted": true}`)
 	case "/stale":
@@ -49,29 +44,18 @@ func serveMarketStates(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func TestPairIsHaltedOnlyIfHaltExplainsMissingPrice(t *testing.T) {
+// The rules must learn which sources are halted or stale, which have a halt_if, and whether a leg is halted.
+func TestFetchTellsAClosedMarketFromAFailure(t *testing.T) {
 	t.Parallel()
 	const closedLeg = ", EUR-USD: {sources: [shut]}"
 	for _, c := range []struct{ entries, want string }{
 		{"EUR-USD: {sources: [shut]}", "halted"},
-		{"EUR-USD: {sources: [shut, open]}", "halted"},
 		{"EUR-USD: {sources: [shut, open, open2]}", "failed"},
-		{"EUR-USD: {sources: [open, open2, shut], min_sources: 3}", "failed"},
-		{"EUR-USD: {sources: [shut, shut2, open, open2]}", "halted"},
 		{"EUR-USD: {sources: [shut, plain, plain2]}", "halted"}, // these may just repeat the closing price
 		{"ETH-EUR: {sources: [eth:USD]}, EUR-USD: {sources: [shut, open, open2], rule: first}", "failed"},
-		{"EUR-USD: {sources: [shut, down]}", "halted"},
 		{"EUR-USD: {sources: [open, shut]}", "priced"},
-		{"EUR-USD: {sources: [open, shut], min_sources: 2}", "halted"},
-		{"EUR-USD: {sources: [open, shut], min: 5}", "failed"},
 		{"EUR-USD: {sources: [down, shut]}", "failed"},
 		{"EUR-USD: {sources: [stale, shut]}", "halted"},
-		{"EUR-USD: {sources: [stale]}", "failed"},
-		{"EUR-USD: {sources: [shut, open, open2], rule: median}", "priced"},
-		{"EUR-USD: {sources: [shut, shut2, open], rule: median}", "halted"},
-		{"EUR-USD: {sources: [shut, stale, stale2], rule: median}", "halted"},
-		{"EUR-USD: {sources: [shut, open, down], rule: median}", "failed"},
-		{"EUR-USD: {sources: [shut, open, high], rule: median}", "failed"},
 		{"ETH-EUR: {sources: [eth:USD]}" + closedLeg, "halted"},
 		{"ETH-EUR: {sources: [eth-down:USD]}" + closedLeg, "halted"},
 		{"ETH-EUR: {sources: [eth:USD]}, EUR-USD: {sources: [down]}", "failed"},

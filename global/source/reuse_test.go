@@ -176,29 +176,13 @@ pairs: {FAST-USD: {sources: [api]}, SLOW-USD: {sources: [api]}}`), func(w http.R
 }
 
 // Sources whose name starts with r have a refresh, so in the second fetch they repeat their first response.
-func TestReusedResponseYieldsToLiveOnesUnlessItIsTheLastCheck(t *testing.T) {
+func TestFetchTellsTheRulesWhichResponsesAreReused(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ entry, before, a, b, want string }{
 		"it doesn't outvote":                    {"[a, r1, r2], rule: median", "3200", "2400", "", "1 source…refresh"},
-		"nor a wide book":                       {"[a, r1, r2], rule: median", "3200", "2300..2400", "", "apart"},
-		"it doesn't block a majority":           {"[a, b, r1, r2], rule: median", "3200", "2400", "2400", "2400"},
-		"it doesn't break a tie":                {"[a, b, r1], rule: median", "3200", "2400", "3200", "disagree"},
-		"it doesn't veto two live sources":      {"[a, b, r1, r2]", "3200", "2400", "2400", "2400"},
-		"two stop a lone spike":                 {"[a, r1, r2]", "3200", "400", "", "disagree"},
 		"two outvote a lone primary":            {"[a, r1, r2]", "3200", "3100", "", "disagree"},
-		"it stops a gross gap":                  {"[a, r1]", "3200", "2400", "", "r1 contradicts a"},
-		"it replaces a failed cross-check":      {"[a, b, r1]", "3200", "400", "down", "r1 contradicts a"},
-		"a wide book doesn't replace it":        {"[a, b, r1]", "3200", "400", "300..4000", "r1 contradicts a"},
 		"an outage doesn't let two veto a move": {"[a, b, r1, r2]", "3200", "3100", "down", "3100"},
-		"it allows a smaller move":              {"[a, r1]", "3200", "3100", "", "3100"},
-		"it doesn't make up min_sources":        {"[a, r1], min_sources: 2", "3200", "3100", "", "1 source…refresh"},
-		"it doesn't lift a veto":                {"[a, b, r1]", "3200", "3200", "2400", "b contradicts a"},
-		"it doesn't win as the primary":         {"[r1, a]", "3200", "3100", "", "r1…refresh"},
 		"its halt doesn't delay opening":        {"[a, b, r1, r2], rule: median", "closed", "2400", "2400", "2400"},
-		"it doesn't dispute a halt":             {"[a, r1, r2]", "3200", "closed", "", "a: halted"},
-		"it still catches a unit error":         {"[a, r1]", "3200", "320000", "", "r1 contradicts a"},
-		"it confirms a live price":              {"[a, b, r1], rule: median", "3200", "3190", "down", "3190"},
-		"a wide book doesn't count against it":  {"[r1, a]", "3200", "2000..3300", "", "3200"},
 		"it stands in during an outage":         {"[a, r1, r2], rule: median", "3200", "down", "", "3200"},
 	} {
 		t.Run(name, func(t *testing.T) {

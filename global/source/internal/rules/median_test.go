@@ -1,8 +1,8 @@
 package rules_test
 
 import (
-	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
@@ -10,36 +10,15 @@ import (
 	"github.com/gossip-price/gossip-price/global/source/internal/rules"
 )
 
-const onePercent = 10_000 // in ppm
-
-// states returns what a source can do, by name.
-func states() (names []string, inputs []rules.Input) {
-	at := func(text string) price.Price {
-		p, _ := price.Parse(text) // the texts below are valid
-		return p
-	}
-	legPricer := rules.Pricer{Feed: feeds.Feed{Pair: "USDT-USD"}}
-	leg := legPricer.Quote([]rules.Input{{Result: rules.Priced(at("1"))}}, onePercent)
-	add := func(name string, in rules.Input) { names, inputs = append(names, name), append(inputs, in) }
-	for _, text := range []string{"100", "100.9", "103", "300"} {
-		result := rules.Priced(at(text))
-		add(text, rules.Input{Result: result, HasHaltIf: true})
-		add("converted "+text, rules.Input{Result: result, Market: "ETH-USDT", Leg: leg})
-		result.Reused = true
-		add("reused "+text, rules.Input{Result: result, Metered: true})
-	}
-	add("wide", rules.Input{Result: rules.FromBook(at("90"), at("104"), at("97"))})
-	add("down", rules.Input{Result: rules.Failed(errors.New("down"))})
-	add("unlisted", rules.Input{Result: rules.Failed(price.ErrNoSuchPair)})
-	add("halted", rules.Input{Result: rules.Failed(price.ErrHalted), HasHaltIf: true})
-	return names, inputs
-}
-
 // Members may list their sources in any order, and must still get the same median. This tries every combination of
 // states for four sources.
 func TestMedianIgnoresOrderOfSources(t *testing.T) {
 	t.Parallel()
-	names, all := states()
+	names := []string{"90..104:plain", "down", "-", "halted"}
+	for _, p := range []string{"100", "100.9", "103", "300"} {
+		names = append(names, p, p+":USDT", p+":reused")
+	}
+	all := parseInputs(strings.Join(names, " "), newLeg("USDT", first, "1"))
 	n := len(all)
 	for _, tolerance := range []uint64{0, 45 * onePercent} {
 		pricer := rules.Pricer{Feed: feeds.Feed{Pair: "ETH-USD", Rule: "median", Tolerance: tolerance}}
