@@ -92,8 +92,6 @@
 #         is complete. Inserts fill index pages less than a build does, so growth is also measured on a day of them.
 # read    Each row has three signatures, and times are medians of three runs. The command shares the two cores with
 #         Postgres 15 and an HTTP source of its own version. mirror mostly waits for the database's inserts.
-#
-# This script doesn't run the comparison with OCR2. docs/internals/benchmarks.md gives its method.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh

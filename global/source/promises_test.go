@@ -16,7 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-// These tests check the promises in docs/guides/sources.md. They know which sources are healthy, but not how the
+// These tests check the promises in docs/reference/price-rules.md. They know which sources are healthy, but not how the
 // rules work.
 
 // venue is an exchange in a generated market.
