@@ -107,15 +107,11 @@ func (o *outcome) line(recorded, isStarting bool) string {
 	if isStarting {
 		return text + "  nodes are starting"
 	}
-	for i := range o.Members { // the first rounds needn't wait for heartbeats to show that the nodes are set up alike
-		o.Members[i].Doubt = ""
-	}
-	weakest := margin.Weakest(&o.Network, o.verdicts)
-	v := o.verdicts[slices.IndexFunc(o.verdicts, func(v *agreement.Verdict) bool { return v.Pair == weakest.Pair })]
-	agreeing, total := margin.Working(&o.Network, v)
-	text += fmt.Sprintf("  %d of %d nodes agree", agreeing, total)
+	weakest := margin.OfRound(&o.Network, o.verdicts)
+	v := weakest.Verdict
+	text += fmt.Sprintf("  %d of %d nodes agree", weakest.Agreeing, weakest.Asked)
 	if slices.ContainsFunc(o.verdicts, func(other *agreement.Verdict) bool { return other.Agreeing != v.Agreeing && !other.Halted }) {
-		text += " on " + string(weakest.Pair)
+		text += " on " + string(v.Pair)
 	}
 	if v.IsLoose() {
 		text += " within " + global.Percent(v.Limit, -1)

@@ -8,8 +8,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// A price in the last round shows what a member did. This file uses status heartbeats and connections to decide
-// whether it would take part in the coming rounds too.
+// A price in the last round shows what a member did. This file searches status heartbeats and connections for reasons
+// why it may not take part in the coming rounds. standingOf in node/internal/margin decides whether the member counts.
 
 // horizon is how far ahead a roster change affects the safety margin. It covers a default round. Looking further
 // ahead would take the margin away for the days that operators may need to accept a change.
@@ -34,14 +34,7 @@ func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
 	o := outlook{Members: m, found: found, rosters: rosters, soon: soon, ownRoster: m.ownView(soon, m.policy.At(soon))}
 	for i := range n.Members {
 		member := &n.Members[i]
-		if member.Address != m.self && !member.Connected && hasLostPeer(n, i) {
-			member.Doubt = justDisconnected
-		} else {
-			member.Doubt = o.doubtAbout(member.Address, n.Time.Time)
-		}
-		if member.Doubt == "" && o.dependsOnDuplicate(n, member) {
-			member.Doubt = "depends on a peer that is running twice"
-		}
+		member.Doubt = o.doubtAboutMember(n, i)
 		if h := m.heard[member.Address]; h != nil && member.Alive && o.setupDifference(member.Address, h) != "" {
 			n.Mismatched++
 		}
@@ -56,6 +49,21 @@ const justDisconnected = "has just disconnected"
 // JustDisconnected reports whether a connection to the member has closed since its last status heartbeat. The
 // member may still be Online, until that heartbeat expires.
 func (m *Member) JustDisconnected() bool { return m.Doubt == justDisconnected }
+
+// doubtAboutMember is doubtAbout for the current member i, whose connections are evidence too.
+func (o *outlook) doubtAboutMember(n *Network, i int) string {
+	member := &n.Members[i]
+	if member.Address != o.self && !member.Connected && hasLostPeer(n, i) {
+		return justDisconnected
+	}
+	if doubt := o.doubtAbout(member.Address, n.Time.Time); doubt != "" {
+		return doubt
+	}
+	if o.dependsOnDuplicate(n, member) {
+		return "depends on a peer that is running twice"
+	}
+	return ""
+}
 
 // doubtAbout returns the first piece of evidence that is missing for a current or future member, or "". The member
 // must be running exactly once, find itself able to sign, and have the same clock, roster and settings as this node.

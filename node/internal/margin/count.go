@@ -2,7 +2,6 @@ package margin
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -28,7 +27,7 @@ type exclusion struct {
 	reason string
 }
 
-func countHeads(n *members.Network, v *agreement.Verdict) (c headcount) {
+func countHeads(n *members.Network, v *agreement.Verdict, s scope) (c headcount) {
 	// In a small roster, a member that wasn't asked has joined since, and will observe from now on.
 	mayBeUnasked := (v.Open || len(n.Members) > consensus.MaxSigners) && IsConclusive(n, v) && !v.Halted
 	for i := range n.Members {
@@ -36,12 +35,12 @@ func countHeads(n *members.Network, v *agreement.Verdict) (c headcount) {
 		if mayBeUnasked && v.Of(m.Address).Stance == agreement.NotAsked {
 			continue
 		}
-		switch fault := faultOf(m, v); {
-		case fault != "":
-			c.faulty = append(c.faulty, exclusion{m, fault})
-		case m.Doubt != "":
-			c.doubtful = append(c.doubtful, exclusion{m, m.Doubt})
-		default:
+		switch kind, reason := standingOf(m, v, s); kind {
+		case faulty:
+			c.faulty = append(c.faulty, exclusion{m, reason})
+		case doubtful:
+			c.doubtful = append(c.doubtful, exclusion{m, reason})
+		case dependable:
 			c.dependable = append(c.dependable, i)
 		}
 	}
@@ -51,32 +50,6 @@ func countHeads(n *members.Network, v *agreement.Verdict) (c headcount) {
 		c.working = min(c.working, v.Agreeing)
 	}
 	return c
-}
-
-// Working returns how many members are online and agree on a pair, and how many were asked.
-func Working(n *members.Network, v *agreement.Verdict) (count, total int) {
-	c := countHeads(n, v)
-	return c.working, c.total
-}
-
-// faultOf returns why a member isn't helping a pair to its quorum, or "".
-func faultOf(m *members.Member, v *agreement.Verdict) string {
-	if !m.Online() {
-		return "is offline"
-	}
-	if fault := v.Fault(v.Of(m.Address)); fault != "" {
-		return fault
-	}
-	isOwn := func(s consensus.Signed) bool { return s.Signer == m.Address }
-	if missesSignatures(v) && !slices.ContainsFunc(v.Signers, isOwn) {
-		return "sent no signature"
-	}
-	return ""
-}
-
-// missesSignatures reports whether a quorum agreed on the price, but too few members signed it.
-func missesSignatures(v *agreement.Verdict) bool {
-	return v.Final && !v.Settled() && v.Agreeing >= v.Quorum && len(v.Signers) < v.Quorum
 }
 
 // counted returns how many members count toward the margin.

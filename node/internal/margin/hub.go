@@ -68,7 +68,7 @@ func findHubs(n *members.Network) (hubs memberSet) {
 		if k > 0 && isAlike(v, verdicts[k-1]) {
 			continue
 		}
-		dependable := setOf(countHeads(n, v).dependable...)
+		dependable := setOf(countHeads(n, v, comingRounds).dependable...)
 		if checked[dependable] {
 			continue
 		}

@@ -1,5 +1,6 @@
 // Package margin combines the recent verdicts with the members' current state. The results are the safety margin,
 // which is how many more members can fail before prices stop being signed, and each member's record.
+// standingOf decides which members count toward the margin.
 package margin
 
 import (
@@ -75,17 +76,42 @@ func IsConclusive(n *members.Network, v *agreement.Verdict) bool {
 
 // Weakest returns the lowest safety margin of the verdicts, or nil if there are none. Halted pairs count only if all
 // pairs are halted.
-func Weakest(n *members.Network, verdicts []*agreement.Verdict) (weakest *members.Margin) {
-	verdicts = withoutHalted(verdicts)
+func Weakest(n *members.Network, verdicts []*agreement.Verdict) *members.Margin {
 	if len(verdicts) == 0 {
 		return nil
 	}
+	worst, others := weakestPair(n, verdicts, comingRounds)
+	weakest := assess(n, worst)
+	if others > 0 && weakest.Excluded > 0 {
+		weakest.Text += ", and the margin is the same for " + global.Plural(others, "other pair")
+	}
+	return &weakest
+}
+
+// Tally describes the weakest pair of one round.
+type Tally struct {
+	Verdict  *agreement.Verdict
+	Asked    int // the members that were asked for a price
+	Agreeing int // those of them that are online and agree
+	Failures int // the safety margin
+}
+
+// OfRound returns the margin that one round had. Unlike Weakest, it counts the members that may not take part in the
+// coming rounds, so it doesn't depend on their first status heartbeats. verdicts must not be empty.
+func OfRound(n *members.Network, verdicts []*agreement.Verdict) Tally {
+	v, _ := weakestPair(n, verdicts, thisRound)
+	count := countHeads(n, v, thisRound)
+	return Tally{Verdict: v, Asked: count.total, Agreeing: count.working, Failures: count.failures(n, v)}
+}
+
+// weakestPair returns the first verdict with the lowest margin, and how many others have the same margin.
+func weakestPair(n *members.Network, verdicts []*agreement.Verdict, s scope) (worst *agreement.Verdict, others int) {
+	verdicts = withoutHalted(verdicts)
 	var count headcount
-	worst, lowest := verdicts[0], 0
-	others := 0 // further pairs with the same margin
+	var lowest int
 	for i, v := range verdicts {
 		if i == 0 || !isAlike(v, verdicts[i-1]) {
-			count = countHeads(n, v)
+			count = countHeads(n, v, s)
 		}
 		if failures := count.failures(n, v); i == 0 || failures < lowest {
 			worst, lowest, others = v, failures, 0
@@ -93,11 +119,7 @@ func Weakest(n *members.Network, verdicts []*agreement.Verdict) (weakest *member
 			others++
 		}
 	}
-	weakest = new(assess(n, worst))
-	if others > 0 && weakest.Excluded > 0 {
-		weakest.Text += ", and the margin is the same for " + global.Plural(others, "other pair")
-	}
-	return weakest
+	return worst, others
 }
 
 // withoutHalted returns the verdicts of the pairs that aren't halted, or all of them if every pair is.
@@ -129,7 +151,7 @@ func assess(n *members.Network, v *agreement.Verdict) members.Margin {
 		verb = "signed " + string(v.Pair)
 	}
 
-	count := countHeads(n, v)
+	count := countHeads(n, v, comingRounds)
 	failures := count.failures(n, v)
 	var details []string
 	if v.IsTie() {

@@ -141,6 +141,16 @@ func TestDoubtsLowerTheMarginOnlyToZero(t *testing.T) {
 	}
 }
 
+func TestMarginOfOneRoundCountsDoubtfulMembers(t *testing.T) {
+	t.Parallel()
+	n := network("", halted+","+healthy)
+	n.Members[3].Doubt = "has sent no recent status heartbeat"
+	want := margin.Tally{Verdict: &n.Verdicts[0][1], Asked: 4, Agreeing: 4, Failures: 1}
+	if got := margin.OfRound(n, margin.Current(n)); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
 func TestMarginRecoversAtOnceUnlessAFaultRecurs(t *testing.T) {
 	t.Parallel()
 	restarted := network("", absent, healthy, absent, healthy, absent, healthy)

@@ -129,34 +129,6 @@ func suspectPairs(n *members.Network) (suspects [][]*agreement.Verdict) {
 	return suspects
 }
 
-// doubtIntermittent doubts each member that keeps failing and recovering, because its latest round then says little
-// about the next. After an occasional outage or a restart, one good round is enough.
-func doubtIntermittent(n *members.Network, suspects [][]*agreement.Verdict) {
-	for i := range n.Members {
-		m := &n.Members[i]
-		for _, verdicts := range suspects {
-			recent := verdicts[:min(len(verdicts), intermittentRounds)]
-			if m.Doubt == "" && countOutages(m, recent) >= persistentRounds {
-				m.Doubt = "keeps dropping out of " + string(verdicts[0].Pair)
-			}
-		}
-	}
-}
-
-// countOutages counts the runs of consecutive rounds in which a member didn't agree, since it last started.
-func countOutages(m *members.Member, verdicts []*agreement.Verdict) (outages int) {
-	inOutage := false
-	for _, v := range verdicts {
-		vote := v.Of(m.Address)
-		failed := vote.IsMissing() || vote.Stance == agreement.Outlier
-		if failed && !inOutage && v.Round.Start().After(m.Started.Time) {
-			outages++
-		}
-		inOutage = failed
-	}
-	return outages
-}
-
 // fault describes how often a member failed for one pair.
 type fault struct {
 	rounds, of  int
