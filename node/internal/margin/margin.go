@@ -4,6 +4,7 @@
 package margin
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,27 +45,34 @@ func Summarize(n *members.Network) {
 	addParticipation(n, current)
 }
 
-// Current returns each pair's latest conclusive verdict. If that one has no quorum, or there is none, a newer
-// settled verdict is used instead, so that waiting for one member's observation doesn't look like an outage.
+// Current returns, for each pair, the verdict that its safety margin is based on.
 func Current(n *members.Network) (current []*agreement.Verdict) {
 	if len(n.Verdicts) == 0 {
 		return nil
 	}
 	for pair := range n.Verdicts[0] {
-		var best *agreement.Verdict
-		for _, round := range slices.Backward(n.Verdicts) {
-			v := &round[pair]
-			isConclusive := IsConclusive(n, v)
-			if best == nil || isConclusive && v.Settled() || !best.Settled() && (isConclusive || v.Settled()) {
-				best = v
-			}
-			if isConclusive {
-				break
-			}
-		}
-		current = append(current, best)
+		current = append(current, currentVerdict(n, pair))
 	}
 	return current
+}
+
+// currentVerdict returns a pair's latest conclusive verdict. If that one has no quorum, or there is none, a newer
+// settled verdict is used instead, so that waiting for one member's observation doesn't look like an outage.
+// The last resort is the newest verdict.
+func currentVerdict(n *members.Network, pair int) *agreement.Verdict {
+	var newestSettled *agreement.Verdict
+	for _, round := range slices.Backward(n.Verdicts) {
+		v := &round[pair]
+		switch isConclusive := IsConclusive(n, v); {
+		case isConclusive && v.Settled():
+			return v
+		case isConclusive:
+			return cmp.Or(newestSettled, v)
+		case v.Settled() && newestSettled == nil:
+			newestSettled = v
+		}
+	}
+	return cmp.Or(newestSettled, &n.Verdicts[len(n.Verdicts)-1][pair])
 }
 
 // IsConclusive reports whether a verdict is final, or is settled and waits only for members that are offline.

@@ -46,7 +46,8 @@ func addParticipation(n *members.Network, current []*agreement.Verdict) {
 				p.Deviation, p.Pair = d, v.Pair
 			}
 		}
-		if m.Participation = nil; p.Rounds > 0 {
+		m.Participation = nil
+		if p.Rounds > 0 {
 			m.Participation = p
 		}
 	}
@@ -151,7 +152,8 @@ func findFaults(
 			} else if vote.Price.IsZero() { // an overloaded node rotates through its pairs
 				continue
 			}
-			if f.of++; failed {
+			f.of++
+			if failed {
 				f.rounds, f.first, f.last = f.rounds+1, v, cmp.Or(f.last, v)
 			}
 		}
