@@ -70,6 +70,14 @@ type Node interface {
 	Feed() *Feed
 }
 
+// withoutWaiting returns a context that restricts Node.Rounds to memory, and keeps Node.PriceAt from waiting for the
+// database. Both methods take a context that is already done as that request.
+func withoutWaiting(ctx context.Context) context.Context {
+	ctx, cancel := context.WithCancel(ctx)
+	cancel()
+	return ctx
+}
+
 // starting stands in for the node until Attach is called.
 type starting struct{}
 

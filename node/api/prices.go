@@ -121,7 +121,7 @@ func rowAtTime(ctx context.Context, r *request, lookup priceLookup) (consensus.R
 	if err := r.acquire(ctx, r.queues.journal); err != nil {
 		return consensus.Row{}, err
 	}
-	if row, err := lookup(patience, r.pair, r.at); err == nil { // a canceled context excludes the database
+	if row, err := lookup(withoutWaiting(ctx), r.pair, r.at); err == nil {
 		return row, nil
 	}
 

@@ -60,10 +60,7 @@ func findRounds(ctx context.Context, n Node, r *request, q history.Query) ([]his
 		return n.Rounds(ctx, q) // other queries are always served from memory
 	}
 
-	// A canceled context restricts the lookup to memory. See Node.Rounds.
-	memoryOnly, cancel := context.WithCancel(ctx)
-	cancel()
-	rounds, err := n.Rounds(memoryOnly, q)
+	rounds, err := n.Rounds(withoutWaiting(ctx), q)
 	if err == nil && len(rounds) > 0 {
 		return rounds, nil
 	}
