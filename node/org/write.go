@@ -99,7 +99,8 @@ func writeMounted(path, text string) error {
 	return replaceFile(path, text, mountedMode)
 }
 
-// replaceFile replaces a file atomically, so that nodes never read a partial file.
+// replaceFile replaces a file atomically, so that nodes never read a partial file. Unlike global.ReplaceFile, it
+// overrides the umask before the file appears, because the nodes may run as a different user.
 func replaceFile(path, text string, mode fs.FileMode) error {
 	temporary := filepath.Join(filepath.Dir(path), ".new-"+rand.Text())
 	if err := writeFile(temporary, text, mode); err != nil {

@@ -279,10 +279,7 @@ func (f *Finder) save() error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(f.Path+".new", data, 0o600); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Path+".new", f.Path); err != nil {
+	if err := global.ReplaceFile(f.Path, ".new", data, 0o600); err != nil {
 		return err
 	}
 	f.saved = gaps

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // file is a file or directory to create.
@@ -59,13 +61,8 @@ func (f file) create(dir string) error {
 func replaceFiles(dir string, files []file) error {
 	for _, f := range files {
 		target := filepath.Join(dir, f.name)
-		f.name += "." + rand.Text()
-		if err := f.create(dir); err != nil {
+		if err := global.ReplaceFile(target, "."+rand.Text(), []byte(f.text), f.mode); err != nil {
 			return fmt.Errorf("replace %s: %w", target, err)
-		}
-		temporary := filepath.Join(dir, f.name)
-		if err := os.Rename(temporary, target); err != nil {
-			return errors.Join(err, os.Remove(temporary))
 		}
 	}
 	return nil

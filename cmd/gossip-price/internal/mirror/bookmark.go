@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
@@ -99,10 +100,7 @@ func (b *bookmark) save() error {
 	if err := os.MkdirAll(filepath.Dir(b.path), 0o700); err != nil {
 		return err
 	}
-	if err := os.WriteFile(b.path+".new", data, 0o600); err != nil {
-		return err
-	}
-	if err := os.Rename(b.path+".new", b.path); err != nil {
+	if err := global.ReplaceFile(b.path, ".new", data, 0o600); err != nil {
 		return err
 	}
 	b.saved = data

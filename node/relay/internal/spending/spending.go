@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/gossip-price/gossip-price/global"
 )
 
 const secondsPerDay = 24 * 60 * 60
@@ -93,16 +95,8 @@ func (l *Ledger) read() (*big.Int, error) {
 }
 
 func (l *Ledger) write(total *big.Int, nonce uint64, reserved *big.Int) error {
-	file, err := os.Create(l.path() + ".new")
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintln(file, l.day, 0, total, 0, nonce, reserved) // earlier releases need the zeros
-	// Without Sync, a crash could leave an empty file.
-	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	return os.Rename(file.Name(), l.path())
+	line := fmt.Appendln(nil, l.day, 0, total, 0, nonce, reserved) // earlier releases need the zeros
+	return global.ReplaceFile(l.path(), ".new", line, 0o666)
 }
 
 // Format formats wei as an amount of the native token, with nine decimals.
