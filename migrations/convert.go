@@ -8,16 +8,15 @@ import (
 )
 
 // conversion lists the statements that change the prices table. Those in rewrite are slow.
-type conversion struct{ before, rewrite, after []string }
+type conversion struct {
+	before, rewrite, after []string
 
-// convert runs a conversion of the prices table. columns lists the columns whose type changes, and is empty if the
-// whole table is replaced. Postgres allows neither while a view depends on them, so convert recreates those views.
-// For a replaced table, build receives the two results of readDefinition.
-//
-// Nothing is lost silently: convert compares the catalog before and after, and fails if anything is missing.
-func (m *migration) convert(
-	ctx context.Context, columns []string, build func(definition, attached []string) conversion,
-) error {
+	// rehearse first tries the conversion without rewrite, which finds any problem at once instead of after hours.
+	rehearse bool
+}
+
+// alterColumns runs a statement that changes the type of some columns of the prices table.
+func (m *migration) alterColumns(ctx context.Context, columns []string, statement string) error {
 	views, err := m.replaceableViews(ctx, columns)
 	if err != nil {
 		return err
@@ -25,20 +24,39 @@ func (m *migration) convert(
 	if err := m.lock(ctx, views); err != nil {
 		return err
 	}
-	var definition, attached []string
-	if len(columns) == 0 {
-		if definition, attached, err = m.readDefinition(ctx, "prices"); err != nil {
-			return err
-		}
+	return m.convert(ctx, views, conversion{rewrite: []string{statement}})
+}
+
+// replaceTable replaces the prices table with a new one. build receives the two results of readDefinition.
+func (m *migration) replaceTable(ctx context.Context, build func(definition, attached []string) conversion) error {
+	var wholeTable []string // no columns
+	views, err := m.replaceableViews(ctx, wholeTable)
+	if err != nil {
+		return err
+	}
+	if err := m.lock(ctx, views); err != nil {
+		return err
+	}
+	definition, attached, err := m.readDefinition(ctx, "prices")
+	if err != nil {
+		return err
 	}
 	c := build(definition, attached)
-	if len(columns) == 0 {
-		if c.rewrite, err = m.unpublished(ctx, c.rewrite...); err != nil {
-			return err
-		}
+	c.rehearse = true
+	if c.rewrite, err = m.unpublished(ctx, c.rewrite...); err != nil {
+		return err
 	}
+	return m.convert(ctx, views, c)
+}
+
+// convert runs a conversion of the locked prices table. Postgres can't change a column's type or drop a table while a
+// view depends on it, so convert recreates the given views.
+//
+// Nothing is lost silently: convert compares the catalog before and after, and fails if anything is missing.
+func (m *migration) convert(ctx context.Context, views []string, c conversion) error {
 	for _, view := range views {
-		if definition, attached, err = m.readDefinition(ctx, view); err != nil {
+		definition, attached, err := m.readDefinition(ctx, view)
+		if err != nil {
 			return err
 		}
 		c.before = slices.Insert(c.before, 0, "DROP VIEW "+view)
@@ -52,7 +70,7 @@ func (m *migration) convert(
 	if err != nil {
 		return err
 	}
-	if len(columns) == 0 { // a trial without the rows finds any problem at once, instead of after hours
+	if c.rehearse {
 		trial := migration{tx: m.tx}
 		err := trial.runAll(ctx, slices.Concat([]string{"SAVEPOINT trial"}, c.before, c.after)...)
 		if err == nil {
@@ -83,29 +101,40 @@ func (m *migration) lock(ctx context.Context, views []string) error {
 	return unrecorded.runAll(ctx, append(statements, "LOCK TABLE prices")...)
 }
 
+// The steps that recreate a relation, as SQL literals that sort in the order of execution.
+const (
+	stepCreate  = "1"
+	stepOwner   = "2" // also revokes the default privileges
+	stepGrants  = "3"
+	stepIndexes = "4"
+	stepOthers  = "5" // foreign keys, statistics, triggers, policies and publications
+
+	// The later steps follow the rows, so that indexes are built in one pass and triggers don't fire.
+	lastStepBeforeRows = stepGrants
+)
+
 // definitions is a lateral subquery for the statements that recreate rel, a pg_class row with the qualified name
 // name. Each statement comes with the object that it creates, if any. It is null if CREATE TABLE LIKE or another
-// statement creates the object. Steps after 3 follow the rows, so that indexes are built in one pass and triggers don't
-// fire. What a partitioned table can't have is left out, and therefore blocks the conversion.
+// statement creates the object. What a partitioned table can't have is left out, and therefore blocks the conversion.
 const definitions = `LATERAL (
-	SELECT tableoid, oid, 1, format('CREATE VIEW %s%s AS%s', name,
+	SELECT tableoid, oid, ` + stepCreate + `, format('CREATE VIEW %s%s AS%s', name,
 		' WITH (' || array_to_string(reloptions, ', ') || ')', rtrim(pg_get_viewdef(rel.oid), ';'))
 	FROM pg_rewrite WHERE ev_class = rel.oid AND rulename = '_RETURN'
 	UNION ALL
-	SELECT rel.tableoid, rel.oid, 1, CASE WHEN relkind <> 'v' THEN format('ALTER TABLE %s %s ROW LEVEL SECURITY', name,
+	SELECT rel.tableoid, rel.oid, ` + stepCreate + `, CASE WHEN relkind <> 'v' THEN format('ALTER TABLE %s %s ROW LEVEL SECURITY', name,
 		CASE WHEN relrowsecurity THEN 'ENABLE' ELSE 'DISABLE' END) END -- some providers enable it on new tables
 	UNION ALL
-	SELECT 0, 0, 2, format('ALTER TABLE %s OWNER TO %s; REVOKE ALL ON %1$s FROM %3$s', name, relowner::regrole,
+	SELECT 0, 0, ` + stepOwner + `, format('ALTER TABLE %s OWNER TO %s; REVOKE ALL ON %1$s FROM %3$s', name, relowner::regrole,
 		string_agg(coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'), ', ' ORDER BY grantee))
 	FROM (SELECT relowner UNION SELECT grantee FROM pg_default_acl, aclexplode(defaclacl)) by_default (grantee)
 	UNION ALL
-	SELECT 0, 0, 3, format('GRANT %s ON %s TO %s%s', string_agg(privilege_type || part, ', '), name,
+	SELECT 0, 0, ` + stepGrants + `, format('GRANT %s ON %s TO %s%s', string_agg(privilege_type || part, ', '), name,
 		coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'), CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END)
 	FROM (SELECT '', coalesce(relacl, acldefault('r', relowner)) UNION ALL
 		SELECT format(' (%I)', attname), attacl FROM pg_attribute WHERE attrelid = rel.oid AND NOT attisdropped
 	) lists (part, list), aclexplode(list) GROUP BY grantee, is_grantable
 	UNION ALL
-	SELECT coalesce(key.tableoid, index.tableoid), coalesce(key.oid, index.oid), 4, format(CASE
+	SELECT coalesce(key.tableoid, index.tableoid), coalesce(key.oid, index.oid), ` + stepIndexes + `, format(CASE
 			WHEN spcname IS NULL THEN '%s'
 			ELSE $$SET LOCAL default_tablespace = %2$I; %1$s; SET LOCAL default_tablespace = ''$$ END,
 		coalesce(format('ALTER TABLE %s ADD CONSTRAINT %I ', name, index.relname) ||
@@ -117,31 +146,31 @@ const definitions = `LATERAL (
 	WHERE indrelid = rel.oid AND indisvalid AND (indisprimary OR NOT (indisunique OR indisexclusion) OR
 		(SELECT attnum FROM pg_attribute WHERE attrelid = rel.oid AND attname = 'round_time') = ANY (indkey))
 	UNION ALL
-	SELECT tableoid, oid, 5, CASE contype WHEN 'f'
+	SELECT tableoid, oid, ` + stepOthers + `, CASE contype WHEN 'f'
 		THEN format('ALTER TABLE %s ADD CONSTRAINT %I %s', name, conname, pg_get_constraintdef(oid)) END
 	FROM pg_constraint WHERE conrelid = rel.oid AND (contype IN ('f', 't') OR conindid = 0 AND NOT connoinherit)
 	UNION ALL
-	SELECT tableoid, oid, 5, NULL FROM pg_attrdef WHERE adrelid = rel.oid AND relkind <> 'v'
+	SELECT tableoid, oid, ` + stepOthers + `, NULL FROM pg_attrdef WHERE adrelid = rel.oid AND relkind <> 'v'
 	UNION ALL
-	SELECT tableoid, oid, 5, format('%s; ALTER STATISTICS %s.%I OWNER TO %s', pg_get_statisticsobjdef(oid),
+	SELECT tableoid, oid, ` + stepOthers + `, format('%s; ALTER STATISTICS %s.%I OWNER TO %s', pg_get_statisticsobjdef(oid),
 		stxnamespace::regnamespace, stxname, stxowner::regrole) FROM pg_statistic_ext WHERE stxrelid = rel.oid
 	UNION ALL
-	SELECT tableoid, oid, 5, concat(pg_get_triggerdef(oid), '; ALTER TABLE ' || name || CASE tgenabled
+	SELECT tableoid, oid, ` + stepOthers + `, concat(pg_get_triggerdef(oid), '; ALTER TABLE ' || name || CASE tgenabled
 		WHEN 'D' THEN ' DISABLE' WHEN 'R' THEN ' ENABLE REPLICA' WHEN 'A' THEN ' ENABLE ALWAYS' END ||
 		' TRIGGER ' || quote_ident(tgname)) FROM pg_trigger WHERE tgrelid = rel.oid AND NOT tgisinternal
 	UNION ALL
-	SELECT p.tableoid, p.oid, 5, format('CREATE POLICY %I ON %s AS %s FOR %s TO %s%s%s', polname, name, permissive, cmd,
+	SELECT p.tableoid, p.oid, ` + stepOthers + `, format('CREATE POLICY %I ON %s AS %s FOR %s TO %s%s%s', polname, name, permissive, cmd,
 		(SELECT string_agg(quote_ident(role), ', ') FROM unnest(roles) role),
 		' USING (' || qual || ')', ' WITH CHECK (' || with_check || ')')
 	FROM pg_policy p JOIN pg_policies ON (format('%I.%I', schemaname, tablename), policyname) = (name, polname)
 	WHERE polrelid = rel.oid
 	UNION ALL
-	SELECT 0, 0, 5, format('ALTER TABLE %s ALTER %I SET STATISTICS %s', name, attname, attstattarget)
+	SELECT 0, 0, ` + stepOthers + `, format('ALTER TABLE %s ALTER %I SET STATISTICS %s', name, attname, attstattarget)
 	FROM pg_attribute WHERE attrelid = rel.oid AND attstattarget >= 0 AND attnum > 0 AND NOT attisdropped
 	UNION ALL
-	SELECT 0, 0, 5, format('ALTER TABLE %s FORCE ROW LEVEL SECURITY', name) WHERE relforcerowsecurity
+	SELECT 0, 0, ` + stepOthers + `, format('ALTER TABLE %s FORCE ROW LEVEL SECURITY', name) WHERE relforcerowsecurity
 	UNION ALL -- row filters and column lists exist since Postgres 15
-	SELECT r.tableoid, r.oid, 5, format('ALTER PUBLICATION %I ADD TABLE %s', pubname, name)
+	SELECT r.tableoid, r.oid, ` + stepOthers + `, format('ALTER PUBLICATION %I ADD TABLE %s', pubname, name)
 	FROM pg_publication_rel r JOIN pg_publication ON pg_publication.oid = prpubid
 	WHERE prrelid = rel.oid AND coalesce(to_jsonb(r) ->> 'prqual', to_jsonb(r) ->> 'prattrs') IS NULL
 ) definitions (class, object, step, statement)`
@@ -150,7 +179,8 @@ const definitions = `LATERAL (
 // privileges, and what is attached to it. The CREATE statement of a table is not included.
 func (m *migration) readDefinition(ctx context.Context, name string) (definition, attached []string, err error) {
 	const query = `SELECT statement FROM pg_class rel, format('%s.%I', relnamespace::regnamespace, relname) name, ` +
-		definitions + ` WHERE rel.oid = $1::regclass AND (step > 3) = $2 AND statement IS NOT NULL ORDER BY step, statement`
+		definitions + ` WHERE rel.oid = $1::regclass AND (step > ` + lastStepBeforeRows + `) = $2
+		AND statement IS NOT NULL ORDER BY step, statement`
 	const comments = ownedObjects + ` SELECT format('COMMENT ON %s %s IS %L',
 			upper(regexp_replace(type, '^(table|view) | object$', '')), identity, description)
 		FROM owned JOIN pg_description ON (classoid, objoid) = (class, object), pg_identify_object(class, object, objsubid)

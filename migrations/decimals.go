@@ -83,9 +83,7 @@ func (m *migration) setDecimals(ctx context.Context, decimals, digits string) er
 		}
 		changes = append(changes, "ADD CONSTRAINT "+digitsCheck+" CHECK ("+digits+")")
 	}
-	return m.convert(ctx, priceColumns, func(_, _ []string) conversion {
-		return conversion{rewrite: []string{"ALTER TABLE prices " + strings.Join(changes, ", ")}}
-	})
+	return m.alterColumns(ctx, priceColumns, "ALTER TABLE prices "+strings.Join(changes, ", "))
 }
 
 // usesDecimals reports whether the table already stores prices in the given format.

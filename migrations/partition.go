@@ -104,7 +104,7 @@ func (m *migration) partition(ctx context.Context, requested bool) error {
 	}
 	m.partitions = true
 	m.noteDumps()
-	return m.convert(ctx, nil, func(definition, attached []string) conversion {
+	return m.replaceTable(ctx, func(definition, attached []string) conversion {
 		return conversion{
 			before: slices.Concat([]string{
 				"ALTER TABLE prices RENAME TO prices_unpartitioned",
@@ -123,7 +123,7 @@ func (m *migration) partition(ctx context.Context, requested bool) error {
 	})
 }
 
-// rejectChildTables fails if other tables hold rows of prices. convert would list them among the objects to drop.
+// rejectChildTables fails if other tables hold rows of prices. replaceTable would list them among the objects to drop.
 func (m *migration) rejectChildTables(ctx context.Context) error {
 	if is, err := m.isHypertable(ctx); err != nil {
 		return err
