@@ -20,12 +20,10 @@ import (
 // others can price, and its direct price counts toward a quorum with their converted ones.
 func TestReleasedNodeSignsWithFeedsFileNodes(t *testing.T) {
 	t.Parallel()
-	r := release{commit: "2ebcaa2"}
-	skipMiddleRelease(t, r)
 	awaitTurn(t)
 	c := newNetwork(t, currentProgram(t))
 	released := c.Nodes[1]
-	released.Program = r.program(t)
+	released.Program = release{commit: "2ebcaa2"}.program(t)
 
 	replay, err := source.NewReplay(source.Recorded(), []price.Pair{"ETH-USD", "ETH-USDT", "USDT-USD"}, time.Minute, time.Now)
 	if err != nil {
