@@ -1,18 +1,13 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/gossip"
-	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -111,17 +106,6 @@ func heartbeatTopic(env environment, heard *members.Members) gossip.TopicConfig 
 		},
 		Validate: func(data []byte) error { return blameSender(heard.Receive(env.now(), data)) },
 	}
-}
-
-// syncService returns the service for peers' catch-up requests.
-func syncService(policy consensus.Policy, journal *store.Journal) gossip.ServeConfig {
-	service := catchup.Service(policy, journal)
-	serve := service.Handler
-	service.Handler = func(ctx context.Context, id peer.ID, request []byte) ([]byte, error) {
-		response, err := serve(ctx, id, request)
-		return response, blameSender(err)
-	}
-	return service
 }
 
 // blameSender marks a rejected message as invalid, so that gossip penalizes its sender. Other errors are

@@ -191,6 +191,18 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	}, nil
 }
 
+// syncService returns the service for peers' catch-up requests. It marks invalid ones, so that gossip penalizes their
+// senders.
+func syncService(policy consensus.Policy, journal *store.Journal) gossip.ServeConfig {
+	service := catchup.Service(policy, journal)
+	serve := service.Handler
+	service.Handler = func(ctx context.Context, id peer.ID, request []byte) ([]byte, error) {
+		response, err := serve(ctx, id, request)
+		return response, blameSender(err)
+	}
+	return service
+}
+
 func newSyncer(env environment, m memory, l *link, journal *store.Journal, k *keeper) *catchup.Syncer {
 	since := m.restored
 	if env.policy.DeviationThreshold > 0 { // the last price of a pair that was just added can be this old
