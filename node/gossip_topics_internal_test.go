@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/test/forge"
@@ -61,4 +62,23 @@ func TestIgnoredMessagesDoNotCountAsLoad(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestCatchUpServiceBlamesOnlyInvalidRequests(t *testing.T) {
+	t.Parallel()
+	network := writeNetwork(t)
+	journal := newTestKeeper(t, network).journal
+	serve := syncService(network.Policy, journal).Handler
+	if _, err := serve(t.Context(), "", []byte{0xff}); !errors.Is(err, gossip.ErrInvalid) {
+		t.Errorf("malformed request: got %v, want %v", err, gossip.ErrInvalid)
+	}
+
+	valid, err := network.NewWantByCertificates(writeRound, writeRound, func(func(consensus.Round, []price.Pair) bool) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = journal.Close()
+	if _, err := serve(t.Context(), "", valid); err == nil || errors.Is(err, gossip.ErrInvalid) {
+		t.Errorf("closed journal: got %v, want an error that doesn't blame the peer", err)
+	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
 // firstPass is long enough for the syncer to query its new peers.
@@ -108,6 +109,19 @@ func TestMissedRoundIsRequestedFromThreeMembers(t *testing.T) {
 		}
 		if requests != 3 || outsider.requests.Load() != 0 {
 			t.Errorf("got %d requests, %d of them to a non-member; want 3 and 0", requests, outsider.requests.Load())
+		}
+	})
+}
+
+func TestOverloadedNodeRequestsMissedRoundFromOnePeer(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		first, second := n.connect(n.Roster[1]), n.connect(n.Roster[2])
+		n.syncer.Policy.Pairs = storetest.Pairs(1000)
+		n.syncer.RequestMissed(n.start, consensus.Load{Skipped: 1})
+		n.runFor(time.Second)
+		if got := first.requests.Load() + second.requests.Load(); got != 1 {
+			t.Errorf("got %d requests, want 1", got)
 		}
 	})
 }
