@@ -64,7 +64,7 @@ func TestPeerWithNewerProtocolIsReported(t *testing.T) {
 				t.Fatalf("bootstrap = %t: got checks %+v, want versions_agree and peers to report %q",
 					bootstrap, response.Checks, facts)
 			}
-			pass(50 * time.Millisecond)
+			<-time.After(50 * time.Millisecond)
 			check(t, client.Get(ctx, "/v1/checks", nil, &response))
 		}
 		if !bootstrap {

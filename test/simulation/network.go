@@ -309,8 +309,13 @@ func (n *Network) CountMessages() {
 	n.stopTap = func() error { cancel(); return errors.Join(<-ended, tap.Close(), h.Close()) }
 }
 
-// Pass sleeps for d in virtual time.
-func Pass(d time.Duration) { <-time.After(d) }
+// Pass sleeps for d in virtual time, and lets the nodes finish whatever is due by then. Timers that expire at the
+// same instant fire in random order, so a test would otherwise race with the nodes. Only the test's own goroutine
+// may call it.
+func Pass(d time.Duration) {
+	<-time.After(d)
+	synctest.Wait()
+}
 
 // NextRound waits until the next round starts, and returns that round.
 func (n *Network) NextRound() consensus.Round {

@@ -161,7 +161,7 @@ func (n *Node) Stop() {
 
 func (n *Node) observe(e node.Event) {
 	if work := n.PerPrice.Load() * int64(len(e.Quotes)); work > 0 {
-		Pass(time.Duration(work))
+		<-time.After(time.Duration(work))
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
