@@ -317,7 +317,7 @@ func Pass(d time.Duration) {
 	synctest.Wait()
 }
 
-// NextRound waits until the next round starts, and returns that round.
+// NextRound waits until the next round starts, and returns that round. Running nodes have begun its fetch by then.
 func (n *Network) NextRound() consensus.Round {
 	interval := n.Settings.FetchPriceInterval
 	Pass(time.Until(time.Now().Truncate(interval).Add(interval)))
