@@ -34,6 +34,7 @@ var releases = []release{
 	{commit: "68b6298", decimals: "signed", datedRoster: true, candles: true},
 	{commit: "fab73d3", decimals: "signed", datedRoster: true, candles: true},
 	{commit: "6837c82", decimals: "signed", datedRoster: true, candles: true},
+	{commit: "4e40a08", decimals: "signed", datedRoster: true, candles: true},
 }
 
 // forEachRelease runs a subtest for each release.
