@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -248,5 +249,40 @@ func TestFollowAndWatchRunUntilStopped(t *testing.T) {
 	p.Stdout = &watchWriter{text: "cannot reach a node", done: stop}
 	if code := p.run(watching, []string{"status", "--watch", "--url", "http://127.0.0.1:1"}); code != 0 {
 		t.Errorf("status --watch: exit code = %d, want 0", code)
+	}
+}
+
+// The first rows arrive after the command has started, and get the same treatment as rows that were there before.
+func TestFollowChoosesNetworkOnceEmptyDatabaseHasRows(t *testing.T) {
+	t.Parallel()
+	for flags, want := range map[string]struct {
+		text string
+		rows int
+	}{
+		"":                {"18:30:00Z  ETH-USD", 2},
+		"--network other": {"select one of: acme", 0},
+	} {
+		t.Run(flags, func(t *testing.T) {
+			t.Parallel()
+			rows, _ := signedRows(t, "acme", 1)
+			url := storeOf(t, nil)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			header := &watchWriter{text: "observers", done: sync.OnceFunc(func() {
+				if _, err := openStore(t, url).Insert(ctx, rows); err != nil {
+					t.Error(err)
+				}
+			})}
+			all := &watchWriter{text: want.text, done: cancel}
+			p := program{Env: cli.Env{Stdout: io.MultiWriter(header, all), Stderr: all}}
+			code := p.run(ctx, append([]string{"prices", "--database", url, "--follow"}, strings.Fields(flags)...))
+			out := all.buf.String()
+			if code != 0 || !strings.Contains(out, want.text) || strings.Count(out, "Z  ") != want.rows {
+				t.Errorf("got exit code %d, want 0, %q and %d rows in:\n%s", code, want.text, want.rows, out)
+			}
+			if notes := strings.Count(out, "no prices yet"); notes != 1 {
+				t.Errorf("got %d notes that the database is empty, want 1:\n%s", notes, out)
+			}
+		})
 	}
 }

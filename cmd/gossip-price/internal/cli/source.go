@@ -88,9 +88,9 @@ func (s *SourceFlags) Read(ctx context.Context, notes io.Writer, use func(Source
 	if err != nil {
 		return err
 	}
-	database := &databaseSource{prices: prices, network: network, timing: timing}
-	explicit := s.network != "" || isSet("GP_NETWORK")
-	err = database.chooseNetwork(ctx, notes, explicit)
+	explicit := s.network != "" || IsSet("GP_NETWORK")
+	database := &databaseSource{prices: prices, network: network, explicit: explicit, timing: timing, notes: notes}
+	err = database.chooseNetwork(ctx)
 	if err == nil {
 		err = use(database)
 	}
@@ -109,8 +109,8 @@ func (s *SourceFlags) resolveDatabase(notes io.Writer) (url, network string, err
 		return "", "", err
 	}
 	network = cmp.Or(s.network, cfg.Network)
-	isDefault := url == "" && cfg.DatabaseURL == "" && !isSet("GP_DATADIR")
-	wantsDevnet := network == "devnet" || s.network == "" && !isSet("GP_NETWORK")
+	isDefault := url == "" && cfg.DatabaseURL == "" && !IsSet("GP_DATADIR")
+	wantsDevnet := network == "devnet" || s.network == "" && !IsSet("GP_NETWORK")
 	own, _ := config.EmbeddedStore(cfg.StoreURL())
 	if file := filepath.Join(DevnetDir(), "prices.db"); isDefault && wantsDevnet && !exists(own) && exists(file) {
 		fmt.Fprintf(notes, "reading the devnet's database, %s\n", file)
@@ -133,8 +133,8 @@ func exists(path string) bool {
 	return !errors.Is(err, os.ErrNotExist)
 }
 
-// isSet reports whether an environment variable has a non-empty value.
-func isSet(name string) bool { return input.Trim(os.Getenv(name)) != "" }
+// IsSet reports whether an environment variable has a non-empty value.
+func IsSet(name string) bool { return input.Trim(os.Getenv(name)) != "" }
 
 // nodeSource reads prices from a node's HTTP API.
 type nodeSource struct {
@@ -185,9 +185,12 @@ func (n nodeSource) noteReplay(response *api.Pairs, pair price.Pair) {
 
 // databaseSource reads the prices of one network from a database.
 type databaseSource struct {
-	prices  store.Prices
-	network string
-	timing  store.Pace // from the flags or settings; Interval may be zero
+	prices   store.Prices
+	network  string
+	explicit bool       // the user named the network
+	wasEmpty bool       // the database had no rows so far, so the choice of network is still open
+	timing   store.Pace // from the flags or settings; Interval may be zero
+	notes    io.Writer
 }
 
 // openPrices opens a database for reading. It never creates a SQLite file.
@@ -209,32 +212,42 @@ type restricted interface {
 // chooseNetwork handles a database that doesn't contain the requested network. If the database has exactly
 // one network and the user named none, it switches to that network. Otherwise it lists the available ones. It
 // never overrides an explicit choice, so a script can't get another network's prices.
-func (d *databaseSource) chooseNetwork(ctx context.Context, notes io.Writer, explicit bool) error {
+func (d *databaseSource) chooseNetwork(ctx context.Context) error {
 	networks, err := d.series(d.timing).Networks(ctx)
+	if d.wasEmpty && len(networks) == 0 {
+		return err
+	}
 	var restriction string
 	if db, ok := d.prices.(restricted); ok && err == nil {
 		restriction, err = db.Restriction(ctx)
 	}
 	if restriction != "" {
-		fmt.Fprintln(notes, "warning:", restriction)
+		fmt.Fprintln(d.notes, "warning:", restriction)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	d.wasEmpty = len(networks) == 0
+	switch {
 	case slices.Contains(networks, d.network):
-	case len(networks) == 0:
-		fmt.Fprintln(notes, "this database has no prices yet")
-	case len(networks) == 1 && !explicit:
+	case d.wasEmpty:
+		fmt.Fprintln(d.notes, "this database has no prices yet")
+	case len(networks) == 1 && !d.explicit:
 		d.network = networks[0]
-		fmt.Fprintf(notes, "showing network %.64s, the only one in this database\n", d.network)
+		fmt.Fprintf(d.notes, "showing network %.64s, the only one in this database\n", d.network)
 	case restriction == "": // otherwise the network may only be hidden
 		const note = "this database has no prices for network %s; use --network to select one of: %s\n"
-		fmt.Fprintf(notes, note, d.network, listNames(networks))
+		fmt.Fprintf(d.notes, note, d.network, listNames(networks))
 	}
 	return nil
 }
 
 func (d *databaseSource) List(ctx context.Context, q store.Query) (store.Page, error) {
+	if d.wasEmpty { // prices --follow may start before the first row
+		if err := d.chooseNetwork(ctx); err != nil {
+			return store.Page{}, err
+		}
+	}
 	q.Network = d.network
 	return d.prices.List(ctx, q)
 }
@@ -262,7 +275,7 @@ func (d *databaseSource) Series(ctx context.Context, pair price.Pair) (CandleSer
 	if err != nil {
 		return CandleSeries{}, err
 	}
-	if pair == "" && len(pairs) > 1 && isSet("GP_PAIRS") {
+	if pair == "" && len(pairs) > 1 && IsSet("GP_PAIRS") {
 		cfg, err := config.LoadWithoutRoster()
 		if err != nil {
 			return CandleSeries{}, err

@@ -44,8 +44,8 @@ func (t *TimingFlags) Resolve() (store.Pace, error) {
 		return timing, fmt.Errorf("%w: --heartbeat must be between 0 and 366d, got %s",
 			global.ErrUsage, timing.Heartbeat)
 	}
-	intervalIsSetting := !given.Changed("interval") && isSet("GP_FETCHPRICEINTERVAL")
-	heartbeatIsSetting := !given.Changed("heartbeat") && isSet("GP_DEVIATIONTHRESHOLD")
+	intervalIsSetting := !given.Changed("interval") && IsSet("GP_FETCHPRICEINTERVAL")
+	heartbeatIsSetting := !given.Changed("heartbeat") && IsSet("GP_DEVIATIONTHRESHOLD")
 	if !intervalIsSetting && !heartbeatIsSetting {
 		return timing, nil
 	}
