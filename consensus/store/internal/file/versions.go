@@ -95,7 +95,12 @@ func (k Kind) usableVersion(ctx context.Context, file querier) (int, error) {
 	if tables == 0 {
 		return empty, nil
 	}
-	if applicationID != k.applicationID {
+	if applicationID == 0 && k.applicationID == pricesApplicationID {
+		version, err = reloadedVersion(ctx, file)
+		if err != nil {
+			return 0, err
+		}
+	} else if applicationID != k.applicationID {
 		return 0, wrongApplicationError(applicationID)
 	}
 	if version < 0 {
@@ -150,8 +155,15 @@ func (k Kind) migrate(ctx context.Context, db *sql.DB) error {
 	}
 	defer func() { _ = tx.Rollback() }() // no-op after Commit
 	version, err := k.usableVersion(ctx, tx)
-	if err != nil || version >= k.latest() {
+	if err != nil {
 		return err
+	}
+	var applicationID int // 0 in a file that was loaded from a dump
+	if err := tx.QueryRowContext(ctx, "PRAGMA application_id").Scan(&applicationID); err != nil {
+		return fmt.Errorf("read application ID: %w", err)
+	}
+	if version >= k.latest() && applicationID == k.applicationID {
+		return nil
 	}
 	err = k.runSteps(ctx, tx, version)
 	if version >= k.minVersion && HasCode(err, sqlite3.SQLITE_READONLY, sqlite3.SQLITE_FULL) {
@@ -160,19 +172,20 @@ func (k Kind) migrate(ctx context.Context, db *sql.DB) error {
 	return err
 }
 
-// runSteps runs the migrations after version, and commits.
+// runSteps runs the migrations after version, writes the header, and commits.
 func (k Kind) runSteps(ctx context.Context, tx *sql.Tx, version int) error {
 	for number := version + 1; number <= k.latest(); number++ {
 		if _, err := tx.ExecContext(ctx, k.steps[number]); err != nil {
 			return fmt.Errorf("migrate to schema version %d: %w", number, err)
 		}
 	}
-	finish := fmt.Sprintf("PRAGMA application_id = %d; PRAGMA user_version = %d", k.applicationID, k.latest())
+	version = max(version, k.latest())
+	finish := fmt.Sprintf("PRAGMA application_id = %d; PRAGMA user_version = %d", k.applicationID, version)
 	if _, err := tx.ExecContext(ctx, finish); err != nil {
-		return fmt.Errorf("set schema version %d: %w", k.latest(), err)
+		return fmt.Errorf("set schema version %d: %w", version, err)
 	}
 	if err := tx.Commit(); err != nil {
-		return fmt.Errorf("commit schema version %d: %w", k.latest(), err)
+		return fmt.Errorf("commit schema version %d: %w", version, err)
 	}
 	return nil
 }
