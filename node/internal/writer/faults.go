@@ -13,8 +13,8 @@ import (
 )
 
 // canary tracks the newest row that the node has seen in the database. If that row disappears, the database
-// was rolled back, for example by a failover or a restore from backup. Each turn looks for the canary and
-// then advances it to a newer row.
+// was replaced or rolled back, for example by a failover or a restore from backup. Each turn looks for the
+// canary and then advances it to a newer row.
 type canary struct {
 	saved    store.Newest // the canary from an earlier turn; zero if there is none
 	id       string       // saved.ID as stored in the database
@@ -87,8 +87,10 @@ func (w *Writer) checkRollback(ctx context.Context, c *canary) error {
 	w.canaryMissed = 0
 	w.recordStoreID("") // this may be a different database
 	w.rejections = rejections{}
-	w.Log.Warn("database was rolled back, rewriting missing prices from the journal",
-		"missing", c.saved.ID, "created", c.saved.Created)
+	// The journal doesn't record which database had the row, so this may as well be a move to another one.
+	w.Log.Warn("database is missing earlier prices, writing them from the journal",
+		"missing", c.saved.ID, "created", c.saved.Created,
+		"remedy", "after a move or a restore, copy prices older than GP_ARCHIVE with gossip-price mirror")
 	return w.Journal.DueAgain(ctx)
 }
 

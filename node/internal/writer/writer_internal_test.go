@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -452,6 +453,31 @@ func TestWriterRefillsRolledBackDatabase(t *testing.T) {
 	}
 	if id := w.State().Store; id != "another" {
 		t.Errorf("database ID for heartbeats = %q, want the replacement's ID", id)
+	}
+}
+
+// An operator moves the node to an empty database, and keeps its journal.
+func TestWriterFillsAnotherDatabaseWithoutReportingARollback(t *testing.T) {
+	t.Parallel()
+	network, next := writeNetwork(t), newSharedStore(t)
+	w := newTestWriter(t, network, newSharedStore(t))
+	w.keep(t, network.Certify(t, writeRound, 1))
+	w.turn(t)
+	if err := w.Journal.Close(); err != nil {
+		t.Fatal(err)
+	}
+	w.start(t, next)
+	var log strings.Builder
+	w.Log = slog.New(slog.NewTextHandler(&log, nil))
+	w.keep(t, network.Certify(t, writeRound+1, 1))
+	for range rollbackTurns + 1 {
+		w.turn(t)
+	}
+	if rows := next.rows(t); len(rows) != 2 {
+		t.Errorf("got %d rows in the new database, want 2", len(rows))
+	}
+	if got := log.String(); strings.Contains(got, "roll") || !strings.Contains(got, "gossip-price mirror") {
+		t.Errorf("got the log %q, want advice to copy older prices, and no mention of a rollback", got)
 	}
 }
 
