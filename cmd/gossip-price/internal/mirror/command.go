@@ -30,9 +30,10 @@ import (
 )
 
 const help = `Copy prices into Postgres or SQLite, verifying every row against a roster. A
-source is the URL of a node or another mirror, or a file in any format that
-'gossip-price verify' accepts. A mirror needs no key and trusts no source. Name
-several sources, so that none of them can withhold a price.
+source is the URL of a node or another mirror, a database (sqlite:FILE or
+postgres://...), or a file in any format that 'gossip-price verify' accepts. A
+mirror needs no key and trusts no source. Name several sources, so that none of
+them can withhold a price.
 
 Pass the directory that 'org new' created as --signers, and its settings become
 the defaults for --network, --quorum, --interval and --heartbeat.
@@ -75,6 +76,9 @@ func Command(env *cli.Env) *cobra.Command {
   gossip-price mirror --from https://alpha.example --from https://beta.example \
     --signers acme --database sqlite:prices.db --follow
 
+  # Move from SQLite to the Postgres database in GP_DATABASEURL
+  gossip-price mirror --from sqlite:prices.db --signers acme
+
   # Load an export
   gossip-price mirror --from prices.csv --signers roster.txt --network acme \
     --database postgres://USER:PASSWORD@localhost/gossip_price`,
@@ -82,7 +86,7 @@ func Command(env *cli.Env) *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error { return run(c.Context(), env, &f, c.Flags()) },
 	}
 	set := c.Flags()
-	set.StringArrayVar(&f.from, "from", nil, "copy from this `URL|FILE`, or - for stdin (repeatable)")
+	set.StringArrayVar(&f.from, "from", nil, "copy from this `URL|FILE`: a node, a database, an export, or - for stdin (repeatable)")
 	set.StringVar(&f.signers, "signers", "",
 		"trusted signers (`DIR|FILE|LIST`): the network's directory, a roster file or comma-separated addresses")
 	cli.IntFlag(set, &f.quorum, "quorum", 3, "require `N` trusted signatures; ignored if the roster has a quorum= line")
@@ -116,6 +120,10 @@ func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err e
 	if err != nil {
 		return err
 	}
+	defer m.closeSources()
+	if err := m.openSources(ctx, url); err != nil {
+		return err
+	}
 	m.prices, err = store.Open(ctx, url)
 	if err != nil {
 		return err
@@ -144,7 +152,7 @@ func (f *flags) parse(env *cli.Env, cfg *config.Config) (m *mirror, url string, 
 	case err != nil:
 		return nil, "", err
 	case len(f.from) == 0:
-		return nil, "", errors.New("--from is required: pass the URL of a node, or an exported file")
+		return nil, "", errors.New("--from is required: pass the URL of a node or a database, or an exported file")
 	case len(f.from) > maxSources:
 		return nil, "", fmt.Errorf("--from appears %d times; the limit is %d", len(f.from), maxSources)
 	case f.signers == "":
@@ -190,7 +198,14 @@ func (m *mirror) copyOnce(ctx context.Context, out io.Writer) error {
 	failures := make([]error, len(m.sources))
 	var all sync.WaitGroup
 	for i, src := range m.sources {
-		all.Go(func() { results[i], failures[i] = m.copyAll(ctx, src) })
+		all.Go(func() {
+			results[i], failures[i] = m.copyAll(ctx, src)
+			if failures[i] == nil && src.database != nil {
+				if err := src.database.checkNetwork(ctx, m.policy.Network); err != nil {
+					failures[i] = fmt.Errorf("read %s: %w", src.name, err)
+				}
+			}
+		})
 	}
 	all.Wait()
 	skipped := 0

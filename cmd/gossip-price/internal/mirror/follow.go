@@ -74,7 +74,7 @@ func (m *mirror) follow(ctx context.Context, env *cli.Env, cfg *config.Config, t
 	return group.Wait()
 }
 
-// nodeFollower copies from a source that is a node or another mirror. It runs three kinds of scans concurrently:
+// nodeFollower copies from a node, another mirror or a database. It runs three kinds of scans concurrently:
 //
 //   - poll copies the new rounds.
 //   - backfill copies the earlier rounds that the database is missing, or that were never read from this source.
@@ -92,7 +92,7 @@ type nodeFollower struct {
 func (m *mirror) startScans(ctx context.Context, served *service, start func(func())) (followers []*nodeFollower) {
 	gaps := m.gaps(ctx)
 	for _, src := range m.sources {
-		if src.client == nil {
+		if src.isFile() {
 			start(func() { m.copyFile(ctx, src, served) })
 			continue
 		}

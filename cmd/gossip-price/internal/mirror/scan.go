@@ -94,7 +94,7 @@ func (t *tally) String() string {
 	return text
 }
 
-// span is the part of a node's listing that a scan reads. For a file, only since applies.
+// span is the part of a source's listing that a scan reads. For a file, only since applies.
 type span struct {
 	since, until time.Time // a bound before 1970 is open
 	cursor       string    // empty for the first page
@@ -119,7 +119,7 @@ type scan struct {
 // copyAll copies a source's whole history. Nodes list the newest rows first, so an interrupted copy is missing
 // the rows before its oldest one. Those are copied first, which lets even short runs make progress.
 func (m *mirror) copyAll(ctx context.Context, src *source) (tally, error) {
-	if oldest := m.firstRound(ctx, time.Time{}); src.client != nil && !oldest.IsZero() {
+	if oldest := m.firstRound(ctx, time.Time{}); !src.isFile() && !oldest.IsZero() {
 		return m.scan(ctx, src, span{until: oldest}, span{since: oldest})
 	}
 	return m.scan(ctx, src, span{})
@@ -140,7 +140,7 @@ func (m *mirror) scan(ctx context.Context, src *source, spans ...span) (tally, e
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.storeBatches(ctx) })
 	read := src.readPages
-	if src.client == nil {
+	if src.isFile() {
 		read = src.readFile
 	}
 	for _, s.span = range spans { // a failure in the old rounds must not keep out the new ones

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/rows"
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/api"
@@ -33,11 +34,12 @@ const (
 	maxReports = 100
 )
 
-// source is a node, a mirror or a file. It is safe for concurrent use.
+// source is a node, a mirror, a database or a file. It is safe for concurrent use.
 type source struct {
-	name   string      // without a password
-	client *api.Client // nil for a file
-	stdin  io.Reader   // set if the file is "-"
+	name     string      // without a password
+	client   *api.Client // set for a node or a mirror
+	database *database   // set for a database
+	stdin    io.Reader   // set if the file is "-"
 	// replay is 1 if the node last said that its prices are recorded, -1 if live, and 0 until it sends a valid row.
 	replay atomic.Int32
 
@@ -50,11 +52,17 @@ func newSource(name string, stdin io.Reader) (*source, error) {
 	if name == "-" {
 		return &source{name: "stdin", stdin: stdin}, nil
 	}
-	if !strings.Contains(name, "://") {
-		if _, err := os.Stat(name); err != nil {
-			return nil, fmt.Errorf("%w; a URL must start with http:// or https://", err)
-		}
+	isURL := strings.Contains(name, "://")
+	_, err := os.Stat(name)
+	switch {
+	case !isURL && isSQLiteFile(name):
+		return &source{name: name, database: &database{url: "sqlite:" + name}}, nil
+	case !isURL && err == nil: // even if the file's name starts with sqlite:
 		return &source{name: name}, nil
+	case namesDatabase.MatchString(name):
+		return newDatabaseSource(name)
+	case !isURL:
+		return nil, fmt.Errorf("%w; a URL must start with http://, https://, sqlite: or postgres://", err)
 	}
 	base, err := input.HTTPURL(name)
 	if err != nil {
@@ -63,6 +71,9 @@ func newSource(name string, stdin io.Reader) (*source, error) {
 	client := api.NewClient(base)
 	return &source{name: client.URL(), client: client}, nil
 }
+
+// isFile reports whether the source can only be read as a whole. The others list a time range in pages.
+func (s *source) isFile() bool { return s.client == nil && s.database == nil }
 
 // shouldReport reports whether a skipped row is new, and within maxReports. Repeated scans see the same rows.
 func (s *source) shouldReport(what string) bool {
@@ -118,6 +129,8 @@ type page struct {
 	Prices *[pageSize + 1]json.RawMessage // an array, so that a huge list of tiny values can't exhaust memory
 	Junk   int
 	Next   string
+
+	decoded []consensus.Row // replaces Prices if the source is a database
 }
 
 var (
@@ -127,14 +140,12 @@ var (
 
 // readPages passes the rows in the scan's time range to the scan, newest first.
 func (s *source) readPages(ctx context.Context, to *scan) error {
-	query := url.Values{"limit": {fmt.Sprint(pageSize)}}
-	for name, bound := range map[string]time.Time{"since": to.since, "until": to.until} {
-		if bound.Unix() > 0 {
-			query.Set(name, global.RFC3339(bound))
-		}
+	query := store.Query{Network: to.policy.Network, Below: store.Cursor(to.cursor), Limit: pageSize}
+	if to.since.Unix() > 0 {
+		query.Since = to.since
 	}
-	if to.cursor != "" {
-		query.Set("cursor", to.cursor)
+	if to.until.Unix() > 0 {
+		query.Until = to.until
 	}
 	next, err := s.getPage(ctx, query)
 	for pages, idle := 1, 1; err == nil; pages, idle = pages+1, idle+1 {
@@ -148,7 +159,7 @@ func (s *source) readPages(ctx context.Context, to *scan) error {
 		}
 		var prefetch sync.WaitGroup
 		if p.Next != "" {
-			query.Set("cursor", p.Next)
+			query.Below = store.Cursor(p.Next)
 			prefetch.Go(func() { next, err = s.getPage(ctx, query) })
 		}
 		s.offerPage(ctx, to, &p)
@@ -167,6 +178,10 @@ func (s *source) readPages(ctx context.Context, to *scan) error {
 }
 
 func (s *source) offerPage(ctx context.Context, to *scan, p *page) {
+	if s.database != nil {
+		offerDecoded(ctx, to, p)
+		return
+	}
 	vote := int32(-1)
 	if p.Source != "" {
 		vote = 1
@@ -195,15 +210,16 @@ func (s *source) offerPage(ctx context.Context, to *scan, p *page) {
 
 // getPage requests a page. It retries to outlast a restart or a rate limit. The first page of a scan is retried only
 // after a rate limit, so that a wrong URL or an outage is reported at once.
-func (s *source) getPage(ctx context.Context, query url.Values) (page, error) {
+func (s *source) getPage(ctx context.Context, query store.Query) (page, error) {
 	for retries := 0; ; retries++ {
-		var p page
-		err := s.client.Get(ctx, "/v1/prices", query, &p)
+		p, err := s.requestPage(ctx, query)
 		var problem interface{ RateLimited() bool }
-		retry := query.Has("cursor") || errors.As(err, &problem) && problem.RateLimited()
+		retry := query.Below != "" || errors.As(err, &problem) && problem.RateLimited()
 		switch {
 		case ctx.Err() != nil:
 			return p, ctx.Err()
+		case err == nil && s.database != nil:
+			return p, nil
 		case err == nil && p.Prices == nil:
 			return p, errors.New("the response has no prices field; check that --from is the URL of a node")
 		case err == nil && p.Prices[pageSize] != nil:
@@ -216,4 +232,21 @@ func (s *source) getPage(ctx context.Context, query url.Values) (page, error) {
 			return p, fmt.Errorf("%.300s", err.Error()) // truncated, because the source controls part of the text
 		}
 	}
+}
+
+func (s *source) requestPage(ctx context.Context, q store.Query) (p page, err error) {
+	if s.database != nil {
+		return s.database.list(ctx, q)
+	}
+	query := url.Values{"limit": {fmt.Sprint(q.Limit)}}
+	for name, bound := range map[string]time.Time{"since": q.Since, "until": q.Until} {
+		if !bound.IsZero() {
+			query.Set(name, global.RFC3339(bound))
+		}
+	}
+	if q.Below != "" {
+		query.Set("cursor", string(q.Below))
+	}
+	err = s.client.Get(ctx, "/v1/prices", query, &p)
+	return p, err
 }

@@ -1,0 +1,123 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/health"
+)
+
+// namesDatabase matches a --from that is meant as a database, even a malformed one. It may have a password, so it must
+// not be reported as a missing file.
+var namesDatabase = regexp.MustCompile(`(?i)^\s*(sqlite:|postgres(ql)?:)|(^|\s)(host|dbname|password)\s*=`)
+
+// database is a source that the mirror queries directly. It needs only read access.
+type database struct {
+	url    string
+	prices store.Prices // set by openSources
+}
+
+func newDatabaseSource(text string) (*source, error) {
+	url, err := input.StoreURL(text)
+	if err != nil {
+		return nil, err
+	}
+	return &source{name: config.RedactURL(url), database: &database{url: url}}, nil
+}
+
+// isSQLiteFile reports whether a path is a regular file with SQLite's header. It never reads from a pipe.
+func isSQLiteFile(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }()
+	const want = "SQLite format 3\x00"
+	header := make([]byte, len(want))
+	_, err = io.ReadFull(file, header)
+	return err == nil && string(header) == want
+}
+
+// openSources opens the sources that are databases. target is the URL of the mirror's own database. Call closeSources
+// even after an error.
+func (m *mirror) openSources(ctx context.Context, target string) (err error) {
+	for _, src := range m.sources {
+		if src.database == nil {
+			continue
+		}
+		if isSameFile(src.database.url, target) { // the reader would release the writer's locks
+			return fmt.Errorf("%w: --from %s is the database to copy into; pass another as --database",
+				global.ErrUsage, src.name)
+		}
+		if src.database.prices, err = store.OpenReader(ctx, src.database.url); err != nil {
+			return fmt.Errorf("--from: %w", err)
+		}
+	}
+	return nil
+}
+
+func (m *mirror) closeSources() {
+	for _, src := range m.sources {
+		if src.database != nil && src.database.prices != nil {
+			_ = src.database.prices.Close() // nothing was written
+		}
+	}
+}
+
+// isSameFile reports whether two database URLs name one SQLite file.
+func isSameFile(a, b string) bool {
+	stat := func(url string) (info os.FileInfo) {
+		if file, ok := config.EmbeddedStore(url); ok {
+			info, _ = os.Stat(file)
+		}
+		return info
+	}
+	return os.SameFile(stat(a), stat(b)) // false if either is nil
+}
+
+func (d *database) list(ctx context.Context, q store.Query) (page, error) {
+	listed, err := d.prices.List(ctx, q)
+	return page{decoded: listed.Rows, Junk: listed.Junk, Next: string(listed.Next)}, err
+}
+
+// checkNetwork returns an error if the database has no rows for the network. Otherwise a wrong --network would look
+// like a complete copy, and the operator might delete the original.
+func (d *database) checkNetwork(ctx context.Context, network string) error {
+	networks, err := store.NewSeries(d.prices, network, store.Pace{}, time.Now).Networks(ctx)
+	switch {
+	case err != nil || slices.Contains(networks, network):
+		return err
+	case len(networks) == 0:
+		return errors.New("the database has no prices; check that --from names the right one")
+	}
+	return fmt.Errorf("the database has no prices for network %s; use --network to select one of: %.300s",
+		network, health.Named(networks, ", "))
+}
+
+var errMalformedRows = errors.New("a column has a malformed value; repair the rows, or copy them from another source")
+
+// offerDecoded passes a database's page to the scan.
+func offerDecoded(ctx context.Context, to *scan, p *page) {
+	for i := range p.decoded {
+		row := &p.decoded[i]
+		if err := to.offer(ctx, row, to.check(row)); err != nil {
+			to.skip(invalid, row.ID.String(), err)
+		}
+	}
+	if p.Junk > 0 {
+		to.skip(invalid, fmt.Sprintf("%d rows near %s", p.Junk, input.FormatTime(to.oldest)), errMalformedRows)
+	}
+}
