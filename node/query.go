@@ -74,6 +74,9 @@ func (n *Node) Latest(pair price.Pair) (history.Latest, error) {
 	switch {
 	case ok:
 		return latest, nil
+	case !slices.Contains(n.policy.Pairs, pair):
+		return latest, fmt.Errorf("%w: %s is not in this node's GP_PAIRS; if the pair was retired, "+
+			"its stored prices are at /v1/prices?pair=%[2]s", api.ErrNotFound, pair)
 	case latest.Halted: // released TypeScript and Python clients look for " is halted"
 		return latest, fmt.Errorf("%w: %s is halted, and this node has no recent price for it", api.ErrNotFound, pair)
 	}

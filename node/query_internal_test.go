@@ -202,3 +202,15 @@ func TestHaltedPairWithoutPriceIsReportedAsHalted(t *testing.T) {
 		t.Errorf(`got %v, want ErrNotFound with " is halted"`, err)
 	}
 }
+
+// Only a pair that the node signs can still get its first price.
+func TestRetiredPairIsNotReportedAsAwaitingAPrice(t *testing.T) {
+	t.Parallel()
+	n := &Node{environment: testEnvironment(t, writeNetwork(t))}
+	n.history = history.NewWithClock(n.policy, n.Address(), n.now)
+	for pair, want := range map[price.Pair]string{n.policy.Pairs[0]: " yet", "OLD-USD": "/v1/prices?pair=OLD-USD"} {
+		if _, err := n.Latest(pair); !errors.Is(err, api.ErrNotFound) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want ErrNotFound with %q", pair, err, want)
+		}
+	}
+}

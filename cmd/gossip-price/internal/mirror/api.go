@@ -28,10 +28,11 @@ var _ api.SeriesNode = (*service)(nil)
 // service serves a mirror's database through the API of a node. It is the observer of a following mirror.
 type service struct {
 	*status
-	mirror *mirror
-	cfg    *config.Config
-	given  store.Pace // from the flags; the interval may be missing
-	feed   *api.Feed
+	mirror  *mirror
+	cfg     *config.Config
+	given   store.Pace // from the flags; the interval may be missing
+	feed    *api.Feed
+	started time.Time
 
 	mu     sync.Mutex                   // guards the fields below
 	latest map[price.Pair]consensus.Row // the newest valid row of each pair
@@ -44,7 +45,8 @@ type service struct {
 func newService(m *mirror, status *status, cfg *config.Config, timing store.Pace) *service {
 	s := &service{status: status, mirror: m, cfg: cfg, given: timing, latest: map[price.Pair]consensus.Row{}}
 	s.roster = health.Check{Name: "roster", State: health.OK, Detail: "not compared yet"}
-	s.feed = api.NewFeed(time.Now(), s.Recorded)
+	s.started = time.Now()
+	s.feed = api.NewFeed(s.started, s.Recorded)
 	return s
 }
 
@@ -261,7 +263,7 @@ func (s *service) Checks() []health.Check {
 		if latest.RoundTime.After(newest) {
 			newest = latest.RoundTime.Time
 		}
-		if latest.Stale && !latest.Halted {
+		if latest.Stale && !latest.Halted && !s.isRetired(pair, latest.RoundTime.Time) {
 			stale = append(stale, string(pair))
 		}
 	}
@@ -274,6 +276,20 @@ func (s *service) Checks() []health.Check {
 	}
 	s.mu.Unlock()
 	return append(s.checks(s.mirror.sources, newest, stale), roster)
+}
+
+// isRetired reports whether the network no longer signs a pair, given the pair's last round. Only the operator's list
+// decides that, because a source could call a pair retired to hide that it withholds prices. The list may predate a new
+// pair, so a pair that was signed while the mirror ran doesn't count.
+func (s *service) isRetired(pair price.Pair, lastRound time.Time) bool {
+	listed := s.mirror.listed
+	if slices.Contains(listed, pair) || !lastRound.Before(s.started) {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	// A list that matches no price is missing or wrong, and would hide an outage of the whole network.
+	return slices.ContainsFunc(listed, func(other price.Pair) bool { return s.latest[other].Pair != "" })
 }
 
 func (s *service) Ready() []health.Check {

@@ -116,6 +116,9 @@ func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err e
 	if dir.Settings != nil {
 		m.expected = cfg.Pairs
 	}
+	if dir.Settings != nil || cli.IsSet("GP_PAIRS") {
+		m.listed = cfg.Pairs
+	}
 	timing, err := f.timing.Resolve()
 	if err != nil {
 		return err

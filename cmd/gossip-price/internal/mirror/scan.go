@@ -27,6 +27,7 @@ const (
 // mirror copies prices from its sources into one database. It is safe for concurrent use.
 type mirror struct {
 	expected []price.Pair     // the network's pairs, if --signers is a directory
+	listed   []price.Pair     // the network's pairs, if the directory or GP_PAIRS names them
 	policy   consensus.Policy // only the network, the roster and the clock skew are set
 	sources  []*source
 	start    string // --since, which may be relative to the current time

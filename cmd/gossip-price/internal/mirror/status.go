@@ -162,7 +162,8 @@ func (s *status) checks(sources []*source, newest time.Time, stale []string) []h
 		report(3, health.Warning, "the price is stale for "+health.Named(stale, ", "),
 			"The network has stopped signing these prices, or the sources are withholding them.",
 			"Check the sources. If the network skips unchanged prices, pass --heartbeat. "+
-				"If it has retired a pair, see docs/guides/mirror.md.")
+				"If it has retired a pair, restart the mirror with the new network.env in the --signers directory, "+
+				"or with the remaining pairs in GP_PAIRS.")
 	}
 	return checks
 }

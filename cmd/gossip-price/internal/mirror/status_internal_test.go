@@ -170,3 +170,35 @@ func TestPriceCheckNamesAPairOfTheDirectoryThatHasNoPrice(t *testing.T) {
 		t.Errorf("got %+v, want a warning that only ACME-USD has no price", check)
 	}
 }
+
+func TestPriceCheckIgnoresOnlyRetiredPairs(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		listed []price.Pair
+		uptime time.Duration
+		want   health.State
+	}{
+		"retired":                  {[]price.Pair{"ETH-USD"}, time.Minute, health.OK},
+		"still listed":             {[]price.Pair{"BTC-USD", "ETH-USD"}, time.Minute, health.Warning},
+		"no list":                  {nil, time.Minute, health.Warning},
+		"list of another network":  {[]price.Pair{"SOL-USD"}, time.Minute, health.Warning},
+		"list older than the pair": {[]price.Pair{"ETH-USD"}, 2 * time.Hour, health.Warning},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			status := newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+			s := newService(&mirror{listed: test.listed}, status, new(config.Config), store.Pace{})
+			s.timing.Interval, s.started = 10*time.Minute, time.Now().Add(-test.uptime)
+			s.advance(&consensus.Row{Pair: "ETH-USD", RoundTime: consensus.Time{Time: time.Now()}})
+			s.advance(&consensus.Row{Pair: "BTC-USD", RoundTime: consensus.Time{Time: time.Now().Add(-time.Hour)}})
+			checks := s.Checks()
+			check := checks[slices.IndexFunc(checks, func(c health.Check) bool { return c.Name == "price" })]
+			if check.State != test.want {
+				t.Errorf("got state %s (%s), want %s", check.State, check.Detail, test.want)
+			}
+			if latest, err := s.Latest("BTC-USD"); err != nil || !latest.Stale {
+				t.Errorf("got stale %t and the error %v, want the last price, marked as stale", latest.Stale, err)
+			}
+		})
+	}
+}
