@@ -140,7 +140,7 @@ serves_since() { gossip-price prices --url "$1" --from "$2" 2>/dev/null | grep E
 # mirrors follows the guide to mirrors.
 mirrors() {
   local pid
-  follow docs/guides/mirror.md 'gossip-price mirror --from' >/tmp/output
+  follow docs/guides/mirror.md 'gossip-price mirror --from http' >/tmp/output
   expect ' [1-9][0-9]* stored, 0 already present, 0 invalid'
   createdb mirror
   (follow docs/guides/mirror.md 'export GP_DATABASEURL=') >/tmp/output
