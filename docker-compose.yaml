@@ -80,6 +80,7 @@ services:
     environment:
       PGDATA: /var/lib/postgresql/data # the default differs between image versions
       PGDATABASE: gossip_price # the database that psql opens
+      PSQL_HISTORY: /tmp/psql_history # the home directory is read-only
       POSTGRES_DB: gossip_price
       POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:-development} # used in a URL, so letters and digits only
     ports: ["127.0.0.1:${DB_PORT:-15432}:5432"]

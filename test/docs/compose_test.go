@@ -43,3 +43,16 @@ func TestComposeServicesAreHardened(t *testing.T) {
 		}
 	}
 }
+
+// psql prints an error on exit if it can't save its history, and the database container's root is read-only.
+func TestComposePsqlCanSaveItsHistory(t *testing.T) {
+	t.Parallel()
+	for _, file := range []string{
+		"docker-compose.yaml",
+		"node/org/template/docker-compose.yaml",
+		"cmd/gossip-price/internal/consortium/template/docker-compose.yaml",
+	} {
+		database := regexp.MustCompile(`\n  db:\n(?:    .*\n)+`).FindString(withoutComments(t, file))
+		wantLines(t, database, `PSQL_HISTORY: /tmp/\w+`, `tmpfs: \[.*, /tmp\]`)
+	}
+}

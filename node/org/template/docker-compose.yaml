@@ -38,6 +38,7 @@ services:
     environment:
       PGDATA: /var/lib/postgresql/data # the default differs between image versions
       PGDATABASE: gossip_price # the database that psql opens
+      PSQL_HISTORY: /tmp/psql_history # the home directory is read-only
     volumes: ["db:/var/lib/postgresql/data"]
     logging: *logging
     healthcheck: # uses TCP, because the server listens only on its Unix socket during initialization

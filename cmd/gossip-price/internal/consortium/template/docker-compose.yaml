@@ -74,6 +74,7 @@ services:
     environment:
       PGDATA: /var/lib/postgresql/data # the default differs between image versions
       PGDATABASE: gossip_price # the database that psql opens
+      PSQL_HISTORY: /tmp/psql_history # the home directory is read-only
       POSTGRES_DB: gossip_price
       POSTGRES_PASSWORD: "${DB_OWNER_PASSWORD}"
     volumes: ["db:/var/lib/postgresql/data"]
