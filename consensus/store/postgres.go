@@ -231,7 +231,7 @@ func (p *postgres) query(ctx context.Context, st statement, visit visitor) error
 		}
 	case "42501": // insufficient privilege, including a missing row-level security policy
 		if st.writes {
-			return fmt.Errorf("%w; run gossip-price migrate as the database owner, and read its warnings", err)
+			return fmt.Errorf("%w; %s", err, p.adviseOnDenial(ctx, err))
 		}
 	case "25006": // read-only transaction
 		p.pool.Reset() // new connections may reach the primary
