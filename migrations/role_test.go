@@ -454,9 +454,9 @@ func roleSettingsStay(t *testing.T, owner, node string) {
 // another role, and %d the database.
 func unfitRoles() map[string][2]string {
 	return map[string][2]string{
-		"superuser":         {"ALTER ROLE %s SUPERUSER", "superuser"},
+		"superuser":         {"ALTER ROLE %s SUPERUSER", "excess privileges: superuser;"},
 		"CREATEROLE":        {"ALTER ROLE %s CREATEROLE", "CREATEROLE"},
-		"becomes superuser": {"CREATE ROLE %q SUPERUSER; ALTER ROLE %s NOINHERIT; GRANT %q TO %s", "superuser via role "},
+		"becomes superuser": {"CREATE ROLE %q SUPERUSER; ALTER ROLE %s NOINHERIT; GRANT %q TO %s", "privileges: superuser via role "},
 		"becomes owner":     {"CREATE ROLE %q; ALTER TABLE prices OWNER TO %q; GRANT %q TO %s", "owner of the tables via role "},
 		"owns a table":      {"ALTER TABLE price_store OWNER TO %s", "owner of the tables"},
 		"owns the schema":   {"ALTER SCHEMA public OWNER TO %s", "owner of the schema"},

@@ -18,7 +18,7 @@ type querier interface {
 // Compare checks a role's privileges against those a node needs. It returns sorted descriptions of the excess
 // and the missing privileges; both are empty for a correctly configured role. An indirect privilege names its
 // origin, as in "DELETE on prices via role x" or "via PUBLIC". Privileges that every role has on a new server
-// (temporary tables, large objects) are not listed.
+// (temporary tables, large objects) are not listed. For a superuser, the only excess listed is "superuser".
 //
 // An empty role means the current user. Any user may call Compare, but the tables must exist in the current
 // schema. Errors come from the server.
@@ -115,4 +115,5 @@ const excessQuery = `WITH node AS (
 	FROM holders, tables JOIN pg_attribute ON attrelid = tables.oid AND attname = 'created_time'
 	WHERE relname = 'prices' AND has_column_privilege(holders.oid, tables.oid, attnum, 'INSERT')
 )
-SELECT what || max(origin) FROM excess GROUP BY what ORDER BY what`
+SELECT what || max(origin) FROM excess WHERE what = 'superuser' OR NOT EXISTS (SELECT FROM who WHERE rolsuper)
+GROUP BY what ORDER BY what`
