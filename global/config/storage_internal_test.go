@@ -32,3 +32,14 @@ func TestDatabaseURLMayListSeveralHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestDatabaseMayBeNamedInAParameter(t *testing.T) {
+	t.Parallel()
+	for address, want := range map[string]bool{
+		"postgres://u@h?dbname=d": true, "postgres:///?host=/tmp&dbname=d": true, "postgres://u@h?dbname=": false,
+	} {
+		if _, err := parseStoreURL(address); (err == nil) != want {
+			t.Errorf("parseStoreURL(%q) = %v, want success: %t", address, err, want)
+		}
+	}
+}

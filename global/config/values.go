@@ -169,7 +169,7 @@ const wantDatabase = "want a URL that includes the database name: postgres://USE
 // database named after the user, so nodes with different users would end up in different databases.
 func namesDatabase(storeURL string) bool {
 	u, err := input.SplitURL(storeURL)
-	return err == nil && strings.HasPrefix(u.Scheme, "postgres") && len(u.Path) > len("/")
+	return err == nil && strings.HasPrefix(u.Scheme, "postgres") && (len(u.Path) > len("/") || u.Query().Get("dbname") != "")
 }
 
 func parsePrivateKey(text string) (signing.Key, error) {

@@ -32,9 +32,9 @@ const (
 	hostTimeout = 1500 * time.Millisecond
 )
 
-// Parse parses a URL of the form postgres://USER:PASSWORD@HOST:PORT/NAME, with any parameters that pgx and
-// pgxpool support. It opens no connection. Errors wrap global.ErrMalformed and never quote the URL, since any
-// part of a malformed URL could be a password.
+// Parse parses a URL of the form postgres://USER:PASSWORD@HOST:PORT/NAME, with any parameters that libpq, pgx and
+// pgxpool support, except for security requirements that pgx can't enforce. It opens no connection. Errors wrap
+// global.ErrMalformed and never quote the URL, since any part of a malformed URL could be a password.
 //
 // The settings are compatible with PgBouncer in transaction mode: connections prepare no statements, receive
 // results as text, and send only startup parameters that PgBouncer accepts. Use SET LOCAL instead of adding
@@ -55,14 +55,17 @@ func Parse(databaseURL string) (*pgxpool.Config, error) {
 		connection.ConnectTimeout = connectTimeout
 	}
 	connection.RuntimeParams["datestyle"] = "ISO" // the only date format that pgx parses
-	if connection.RuntimeParams["application_name"] == "" {
-		connection.RuntimeParams["application_name"] = global.Name
-	}
 	if hasSeveralHosts(&connection.Config) {
 		connection.DialFunc = (&net.Dialer{Timeout: hostTimeout}).DialContext
 		if config.PingTimeout == 0 {
 			config.PingTimeout = hostTimeout // the host behind an idle connection may be down
 		}
+	}
+	if err := applyClientOptions(&connection.Config); err != nil {
+		return nil, fmt.Errorf("parse database URL: %w: %w", global.ErrMalformed, err)
+	}
+	if connection.RuntimeParams["application_name"] == "" {
+		connection.RuntimeParams["application_name"] = global.Name
 	}
 	files := &credentials{databaseURL: databaseURL, last: connection.Copy(), keyPair: loadKeyPair(databaseURL)}
 	config.BeforeConnect = files.reload
@@ -91,6 +94,9 @@ type credentials struct {
 // within the limits of loadKeyPair.
 func (c *credentials) reload(_ context.Context, connection *pgx.ConnConfig) error {
 	fresh, err := pgx.ParseConfig(c.databaseURL)
+	if err == nil {
+		err = applyTLSVersions(&fresh.Config)
+	}
 	keyPair := loadKeyPair(c.databaseURL)
 	c.mu.Lock()
 	defer c.mu.Unlock()

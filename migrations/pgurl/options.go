@@ -1,0 +1,124 @@
+package pgurl
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// applyClientOptions handles the libpq options that pgx doesn't know. pgx would send them to the server as settings,
+// and the server would reject the connection.
+func applyClientOptions(c *pgconn.Config) error {
+	// These only tune the client, or offer the server a way to log in. Ignoring them weakens nothing.
+	for _, name := range []string{
+		"gssdelegation", "gsslib", "load_balance_hosts", "sslcompression", "sslkeylogfile",
+		"oauth_client_id", "oauth_client_secret", "oauth_issuer", "oauth_scope", "scram_client_key", "scram_server_key",
+	} {
+		take(c, name)
+	}
+	if c.RuntimeParams["client_encoding"] == "auto" { // means the terminal's encoding
+		take(c, "client_encoding")
+	}
+	if name := cmp.Or(c.RuntimeParams["application_name"], take(c, "fallback_application_name")); name != "" {
+		c.RuntimeParams["application_name"] = name
+	}
+	applyKeepalives(c)
+	return cmp.Or(rejectUnenforceable(c), applyHostaddr(c), applyTLSVersions(c))
+}
+
+// take removes an option from the settings that go to the server, and returns its value.
+func take(c *pgconn.Config, name string) string {
+	value := c.RuntimeParams[name]
+	delete(c.RuntimeParams, name)
+	return value
+}
+
+// rejectUnenforceable returns an error if the URL has a security requirement that pgx can't meet.
+func rejectUnenforceable(c *pgconn.Config) error {
+	const withoutRevocation = "remove it to connect without checking for revoked certificates"
+	for _, option := range []struct {
+		name, fix string
+		optional  []string // the values that require nothing
+	}{
+		{"gssencmode", "remove it, and encrypt the connection with sslmode=verify-full", []string{"disable", "prefer"}},
+		{"requiressl", "replace it with sslmode=require", []string{"0"}},
+		{"requirepeer", "remove it to connect without checking which user runs the server", nil},
+		{"sslcrl", withoutRevocation, nil},
+		{"sslcrldir", withoutRevocation, nil},
+	} {
+		if value := take(c, option.name); value != "" && !slices.Contains(option.optional, value) {
+			return fmt.Errorf("cannot enforce %s; %s", option.name, option.fix)
+		}
+	}
+	return nil
+}
+
+// applyKeepalives configures TCP keepalives. A value that is missing or invalid keeps Go's default.
+func applyKeepalives(c *pgconn.Config) {
+	number := func(name string) int {
+		n, _ := strconv.ParseUint(take(c, name), 10, 15) // Linux allows at most 32767
+		return int(n)
+	}
+	keepalive := net.KeepAliveConfig{
+		Enable:   take(c, "keepalives") != "0",
+		Idle:     time.Duration(number("keepalives_idle")) * time.Second,
+		Interval: time.Duration(number("keepalives_interval")) * time.Second,
+		Count:    number("keepalives_count"),
+	}
+	if keepalive == (net.KeepAliveConfig{Enable: true}) {
+		return
+	}
+	dial := c.DialFunc
+	c.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if tcp, ok := conn.(*net.TCPConn); ok {
+			_ = tcp.SetKeepAliveConfig(keepalive) // some systems don't support every option
+		}
+		return conn, err
+	}
+}
+
+// applyHostaddr connects to the address in hostaddr. The host still selects the password and the certificate's name.
+func applyHostaddr(c *pgconn.Config) error {
+	address := take(c, "hostaddr")
+	if address == "" {
+		return nil
+	}
+	network, _ := pgconn.NetworkAddress(c.Host, c.Port)
+	if network != "tcp" || hasSeveralHosts(c) || net.ParseIP(address) == nil {
+		return errors.New("hostaddr needs one IP address and one host name; remove it, and use its value as the host")
+	}
+	c.LookupFunc = func(context.Context, string) ([]string, error) { return []string{address}, nil }
+	return nil
+}
+
+// applyTLSVersions limits the TLS versions for every host.
+func applyTLSVersions(c *pgconn.Config) error {
+	versions := map[string]uint16{
+		"": 0, "tlsv1": tls.VersionTLS10, "tlsv1.1": tls.VersionTLS11, "tlsv1.2": tls.VersionTLS12, "tlsv1.3": tls.VersionTLS13,
+	}
+	lowest, knowsLowest := versions[strings.ToLower(take(c, "ssl_min_protocol_version"))]
+	highest, knowsHighest := versions[strings.ToLower(take(c, "ssl_max_protocol_version"))]
+	if !knowsLowest || !knowsHighest {
+		return errors.New("ssl_min_protocol_version or ssl_max_protocol_version is invalid; use TLSv1.2 or TLSv1.3")
+	}
+	limit := func(settings *tls.Config) {
+		if settings != nil {
+			settings.MinVersion, settings.MaxVersion = max(settings.MinVersion, lowest), highest
+		}
+	}
+	limit(c.TLSConfig)
+	for _, fallback := range c.Fallbacks {
+		limit(fallback.TLSConfig)
+	}
+	return nil
+}
