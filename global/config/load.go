@@ -187,6 +187,7 @@ func (p *parser) checkRelations(r *raw, c *Config) {
 	if c.MetricsAddr != "" && c.MetricsAddr == c.APIAddr && !strings.HasSuffix(c.APIAddr, ":0") {
 		p.reject(&r.MetricsAddr, errors.New("same as GP_APIADDR, which already serves /metrics: want a different port"))
 	}
+	p.warnOfWildcards(&r.ExternalAddr, c.ExternalAddr)
 	if c.NetworkKey != nil {
 		p.requireTCP(&r.ConnectionAddr, c.ConnectionAddr)
 		p.requireTCP(&r.ExternalAddr, c.ExternalAddr)

@@ -38,3 +38,18 @@ func TestAddressWithoutPortIsSkipped(t *testing.T) {
 		})
 	}
 }
+
+func TestWildcardExternalAddressIsAWarning(t *testing.T) {
+	t.Setenv("HOME", home)
+	for address, want := range map[string]int{
+		"/ip4/0.0.0.0/tcp/8000": 1, "/ip6/::/udp/8000/quic-v1": 1, "/dns/me.example/tcp/0": 1, "/ip4/10.0.0.0/tcp/8000": 0,
+	} {
+		c, err := load(t, map[string]string{"GP_EXTERNALADDR": address})
+		if err != nil || len(c.ExternalAddr) != 1 {
+			t.Fatalf("%s: got %v, %v; want the address and no error", address, c.ExternalAddr, err)
+		}
+		if warnings := c.Warnings(); len(warnings) != want || want > 0 && !strings.Contains(warnings[0], address) {
+			t.Errorf("%s: got the warnings %q, want %d that name the address", address, warnings, want)
+		}
+	}
+}

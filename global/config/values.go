@@ -232,6 +232,19 @@ func (p *parser) skipPortless(v *variable, addrs []multiaddr.Multiaddr) []multia
 	return usable
 }
 
+// warnOfWildcards warns about announced addresses that are valid only for listening.
+func (p *parser) warnOfWildcards(v *variable, addrs []multiaddr.Multiaddr) {
+	isWildcard := func(part multiaddr.Component) bool {
+		return slices.Contains([]string{"/ip4/0.0.0.0", "/ip6/::", "/tcp/0", "/udp/0"}, part.String())
+	}
+	for _, addr := range addrs {
+		if slices.ContainsFunc(addr, isWildcard) {
+			p.warnf("%s: peers can't connect to the wildcard address %s. Use this node's public address and port, or unset it",
+				v.name, v.quote(addr.String()))
+		}
+	}
+}
+
 // parseListenAddr requires a port, because a node fails to start if it can't listen on one of its addresses.
 func parseListenAddr(text string) (multiaddr.Multiaddr, error) {
 	addr, err := parseMultiaddr(text)

@@ -58,6 +58,8 @@ func TestAnnouncedAddressNeedsMatchingListener(t *testing.T) {
 		{"/ip4/0.0.0.0/tcp/0", "/dns6/me.example/tcp/8000", warning},
 		{"/ip4/0.0.0.0/tcp/0", "/ip4/192.0.2.7/udp/8000/quic-v1", warning},
 		{"/ip4/0.0.0.0/tcp/0", "/ip4/127.0.0.1/tcp/1", warning},
+		{"/ip4/0.0.0.0/tcp/0", "/ip4/0.0.0.0/tcp/8000", warning},
+		{"/ip4/0.0.0.0/tcp/0", "/ip4/192.0.2.7/tcp/0", warning},
 		{"/ip4/127.0.0.1/tcp/0", "/ip4/192.0.2.7/tcp/8000", warning},
 	} {
 		cfg := config.Default()

@@ -176,13 +176,13 @@ func (e *examination) checkSettings(context.Context) []health.Check {
 	return append(checkIgnored(e.cfg.Warnings()), checks...)
 }
 
-// checkIgnored returns the settings check for a configuration that loaded. It warns about ignored values.
+// checkIgnored returns the settings check for a configuration that loaded. It warns about useless values.
 func checkIgnored(warnings []string) []health.Check {
 	if len(warnings) == 0 {
 		return passed("settings", "all %d settings are valid", len(config.Settings()))
 	}
 	check := health.New("settings", health.Warning, health.Named(warnings, "; "))
-	check.Meaning = "The node will start, but it ignores these values."
+	check.Meaning = "The node will start, but these values have no effect or don't work."
 	return []health.Check{check}
 }
 

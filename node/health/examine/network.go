@@ -181,6 +181,9 @@ func checkAnnounced(own addresses, probes []probe) []health.Check {
 	}
 	machine, _ := manet.InterfaceMultiaddrs() // on error, every address is assumed to be forwarded
 	for _, announced := range own.announced {
+		if manet.IsIPUnspecified(announced) || endpointOf(announced).port == "0" {
+			return warned("announced", "this node announces the wildcard address %s, which peers can't connect to", announced)
+		}
 		reaches := func(listened multiaddr.Multiaddr) bool { return leadsTo(announced, listened, machine) }
 		if !slices.ContainsFunc(own.listened, reaches) {
 			const notListening = "this node announces %s, but listens only on %s"
