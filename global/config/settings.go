@@ -49,7 +49,7 @@ type raw struct {
 	DeviationThreshold variable `tags:"compared,public" desc:"Sign a new price only when it differs from the last signed price by more than this percentage (such as 0.5%), or when GP_HEARTBEAT has passed. By default, a price is signed every round."`
 	Heartbeat          variable `defaultValue:"1h" tags:"compared,public" desc:"Heartbeat interval: how long to wait before signing a price again when it has not moved, at most 24h. Applies only with GP_DEVIATIONTHRESHOLD."`
 	SettlePeriod       variable `defaultValue:"30s" tags:"compared,public" desc:"How long to wait after a price's last signature before writing it to the database."`
-	FlushInterval      variable `defaultValue:"30s" tags:"compared,public" desc:"Interval between database writes."`
+	FlushInterval      variable `defaultValue:"30s" tags:"compared,public" desc:"Interval between database writes. Shorter rounds share a write, so by default their prices are stored up to a minute late."`
 	ClockSkew          variable `defaultValue:"5s" tags:"compared,public" desc:"Tolerated clock difference between nodes. Peers may ignore a node whose clock is further off."`
 	Archive            variable `defaultValue:"48h" desc:"How long the journal keeps certificates and their observations, at least 24h. Pending prices and database rows don't expire."`
 	APIAddr            variable `defaultValue:"127.0.0.1:9000" desc:"HOST:PORT of the HTTP server, which serves the status page, the /v1 API, /healthz, /readyz and /metrics."`
