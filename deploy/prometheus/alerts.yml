@@ -3,6 +3,8 @@
 #
 # Thresholds are derived from settings that each node exports as metrics, so they suit any round length.
 # Rules treat each job as one network, unless its targets have different `network` labels.
+# A target is identified by job, network and instance. If its other labels change, its old and new series overlap for
+# a while. So joins aggregate the side that must be unique, and topk picks the newer timestamp with all its labels.
 # An alert that inhibits others (../alertmanager/alertmanager.yml) uses keep_firing_for to outlast them.
 groups:
   # Root causes, as seen by a majority of the scraped nodes. Each fires for the network as a whole, before the
@@ -35,9 +37,8 @@ groups:
             max by (job, network, instance) (
               gossip_price_check{name=~"peers|quorum_possible"} == bool 2
               or (
-                time() - max without (pair, step) (gossip_price_last_round_timestamp_seconds{step="verified"})
-                  > bool on (job, network, instance)
-                  (3 * gossip_price_round_seconds + gossip_price_clock_skew_seconds)
+                time() - max by (job, network, instance) (gossip_price_last_round_timestamp_seconds{step="verified"})
+                  > bool max by (job, network, instance) (3 * gossip_price_round_seconds + gossip_price_clock_skew_seconds)
                 unless on (job, network, instance) gossip_price_check{name="price"} == 2
               )
               or (
@@ -70,7 +71,7 @@ groups:
             unless on (job, network, instance) gossip_price_check{name="peers"} == 2
           ) > 0.5 and min by (job, network) (
             time() - gossip_price_last_round_timestamp_seconds{step="fetched"}
-              - on (job, network, instance) group_left () 1.5 * gossip_price_round_seconds
+              - on (job, network, instance) group_left () 1.5 * max by (job, network, instance) (gossip_price_round_seconds)
             unless on (job, network, instance, pair) gossip_price_halted > 0
           ) > 0
         for: 45s
@@ -159,7 +160,7 @@ groups:
       - alert: RoundMissed
         expr: |-
           avg by (job, network, pair) (
-            increase(gossip_price_rounds_missed_total[10m]) > bool 0
+            max by (job, network, instance, pair) (increase(gossip_price_rounds_missed_total[10m])) > bool 0
             unless on (job, network, instance) max_over_time(gossip_price_roster_grace[15m]) == 1
             unless on (job, network, instance, pair)
               max_over_time(ALERTS{alertname="NoQuorum", alertstate="firing"}[15m])
@@ -304,9 +305,9 @@ groups:
 
       - alert: NoOwnPrice
         expr: |-
-          time() - gossip_price_last_round_timestamp_seconds{step="fetched"}
+          time() - topk by (job, network, instance, pair) (1, gossip_price_last_round_timestamp_seconds{step="fetched"})
             > on (job, network, instance) group_left ()
-            3 * gossip_price_round_seconds
+            3 * max by (job, network, instance) (gossip_price_round_seconds)
           unless on (job, network, instance) gossip_price_roster_grace == 1
         for: 1m
         labels: {severity: warning}
@@ -323,9 +324,9 @@ groups:
 
       - alert: NoQuorum
         expr: |-
-          time() - gossip_price_last_round_timestamp_seconds{step="verified"}
+          time() - topk by (job, network, instance, pair) (1, gossip_price_last_round_timestamp_seconds{step="verified"})
             > on (job, network, instance) group_left ()
-            (3 * gossip_price_round_seconds + gossip_price_clock_skew_seconds)
+            max by (job, network, instance) (3 * gossip_price_round_seconds + gossip_price_clock_skew_seconds)
           unless on (job, network, instance) gossip_price_roster_grace == 1
         for: 1m
         keep_firing_for: 1m
@@ -342,9 +343,11 @@ groups:
 
       - alert: PricesNotStored
         expr: |-
-          time() - gossip_price_last_round_timestamp_seconds{step="stored"}
+          time() - topk by (job, network, instance, pair) (1, gossip_price_last_round_timestamp_seconds{step="stored"})
             > on (job, network, instance) group_left ()
-            (3 * gossip_price_round_seconds + gossip_price_settle_seconds + 10 * gossip_price_flush_seconds)
+            max by (job, network, instance) (
+              3 * gossip_price_round_seconds + gossip_price_settle_seconds + 10 * gossip_price_flush_seconds
+            )
           unless on (job, network, instance) gossip_price_roster_grace == 1
         for: 1m
         labels: {severity: critical}
@@ -418,7 +421,8 @@ groups:
       - alert: SourceFailing
         expr: |-
           sum by (job, network, instance, source) (increase(gossip_price_source_errors_total[1h]))
-            > on (job, network, instance) group_left () increase(gossip_price_fetch_seconds_count[1h])
+            > on (job, network, instance) group_left ()
+            sum by (job, network, instance) (increase(gossip_price_fetch_seconds_count[1h]))
           unless on (job, network, source)
             max_over_time(ALERTS{alertname=~"SourceDown|SourceWrong", alertstate="firing"}[1h])
         for: 5m
@@ -440,7 +444,7 @@ groups:
       - alert: SourceWrong
         expr: |-
           (
-            (gossip_price_check{name="sources"} >= 1)
+            max by (job, network, instance, name) (gossip_price_check{name="sources"} >= 1)
               * on (job, network, instance) group_right (name)
               (gossip_price_source_bad_rounds >= 3 or gossip_price_source_frozen == 1) ^ 0
             or on (job, network, instance) gossip_price_check{name="sources"} >= 1
@@ -462,8 +466,8 @@ groups:
 
       - alert: ClockOff
         expr: |-
-          abs(gossip_price_clock_offset_seconds)
-            > on (job, network, instance) 0.5 * gossip_price_clock_skew_seconds
+          max by (job, network, instance) (abs(gossip_price_clock_offset_seconds))
+            > 0.5 * max by (job, network, instance) (gossip_price_clock_skew_seconds)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -476,8 +480,8 @@ groups:
 
       - alert: FewPeers
         expr: |-
-          gossip_price_peers
-            < on (job, network, instance) 2 * clamp_max(gossip_price_roster_members - 1, 192) / 3
+          max by (job, network, instance) (gossip_price_peers)
+            < 2 * clamp_max(max by (job, network, instance) (gossip_price_roster_members) - 1, 192) / 3
           and on (job, network, instance) gossip_price_check{name=~"own_prices|quorum_reached"} >= 1
           unless on (job, network, instance) gossip_price_roster_grace == 1
         for: 10m
@@ -514,8 +518,8 @@ groups:
       # `for` is longer than the lookback window, so a single burst doesn't fire the alert.
       - alert: MessagesDropped
         expr: |-
-          sum without (cause) (increase(gossip_price_messages_total{cause=~"queue_full|throttled"}[5m]))
-            + on (job, network, instance) increase(gossip_price_messages_unsent_total[5m]) > 0
+          sum by (job, network, instance) (increase(gossip_price_messages_total{cause=~"queue_full|throttled"}[5m]))
+            + sum by (job, network, instance) (increase(gossip_price_messages_unsent_total[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -540,8 +544,8 @@ groups:
 
       - alert: Disagrees
         expr: |-
-          increase(gossip_price_disagreements_total[1h])
-            > on (job, network, instance) 0.5 * 3600 / gossip_price_round_seconds
+          sum by (job, network, instance) (increase(gossip_price_disagreements_total[1h]))
+            > 0.5 * 3600 / max by (job, network, instance) (gossip_price_round_seconds)
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -657,8 +661,9 @@ groups:
       # GP_DEVIATIONTHRESHOLD.
       - alert: RelayFeedOld
         expr: |-
-          time() - gossip_price_relay_round_seconds
-            > on (job, network, instance) group_left () (2 * gossip_price_relay_heartbeat_seconds + 15 * 60)
+          time() - topk by (job, network, instance, pair) (1, gossip_price_relay_round_seconds)
+            > on (job, network, instance) group_left ()
+            (2 * max by (job, network, instance) (gossip_price_relay_heartbeat_seconds) + 15 * 60)
           unless on (job, network, instance, pair) gossip_price_relay_halted == 1
         for: 5m
         labels: {severity: critical}
