@@ -2,11 +2,10 @@
 
 // Package grafana_test evaluates the Grafana dashboard's queries with promtool. scripts/lint.sh runs it.
 //
-// A PromQL range can't depend on the round length, so the per-round panels use rate() only for rounds under a
-// minute. For longer rounds, they work like this:
-//   - They subtract the counter's value from 30 seconds before the round began.
-//   - If the node started later than that, they subtract 0, which also drops the metric's name.
-//   - They ignore a count of 0 until the round's price is due, and hold the previous count until then.
+// A PromQL range can't depend on the round length, so the per-round panels choose among three: Grafana's rate
+// interval for rounds under a minute, 10 minutes for rounds up to that length, and an hour for longer ones.
+// A range that ends near the start of a round can count one round too many or too few. So from 60 seconds before a
+// round to 90 seconds into it, the panels use the range that ended 150 seconds earlier.
 package grafana_test
 
 import (
@@ -15,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -37,6 +37,16 @@ type reading struct {
 // healthy returns what a healthy network shows from its first minutes until a given time.
 func healthy(round, to int) []reading {
 	const from = launch + 2*minute
+	full := from // when the per-round panels' range has filled
+	if round > 10*minute {
+		full += 60 * minute
+	} else if round >= minute {
+		full += 12 * minute
+	}
+	var slack float64
+	if round == minute {
+		slack = 0.1 // every range ends near the start of a round, so one of its ten rounds is uncertain
+	}
 	return []reading{
 		{"Nodes ready/ready", launch, to, 2, 2},
 		{"Nodes ready/not ready", launch, to, 0, 0},
@@ -47,10 +57,10 @@ func healthy(round, to int) []reading {
 		{"Storing", launch, to, 0, 0},
 		{"Last signed round", launch, to, 0, float64(round + 15)},
 		{"Last stored round", launch, to, 0, float64(round + 60)},
-		{"Signed prices per round", from, to, 2, 2},
-		{"Stored prices per round", from, to, 2, 2},
-		{"Observations per member", from, to, 1, 1},
-		{"Signatures per member", from, to, 1, 1},
+		{"Signed prices per round", full, to, 2 - 2*slack, 2 + 2*slack},
+		{"Stored prices per round", full, to, 2 - 2*slack, 2 + 2*slack},
+		{"Observations per member", full, to, 1 - slack, 1 + slack},
+		{"Signatures per member", full, to, 1 - slack, 1 + slack},
 		{"Fetch latency", from, to, 0.5, 1},
 		{"Time to quorum", from, to, 1.5, 2.5},
 		{"Time to database", from, to, 30, 45},
@@ -59,10 +69,14 @@ func healthy(round, to int) []reading {
 
 func TestHealthyNetworkReadsSteadily(t *testing.T) {
 	t.Parallel()
-	for _, round := range []int{15, minute, 5 * minute, 10 * minute, 60 * minute} {
+	for _, round := range []int{15, minute, 5 * minute, 10 * minute, 30 * minute, 60 * minute} {
 		t.Run(fmt.Sprintf("%d-second rounds", round), func(t *testing.T) {
 			t.Parallel()
-			check(t, network{round: round}, healthy(round, 75*minute))
+			to := end
+			if round > 10*minute {
+				to = 130 * minute
+			}
+			check(t, network{round: round}, healthy(round, to))
 		})
 	}
 }
@@ -135,9 +149,12 @@ func TestRestartDoesNotLookLikeAStop(t *testing.T) {
 			t.Parallel()
 			want := []reading{{"Nodes ready", n.restart, n.restart + scrapeInterval, 1, 1}}
 			for _, r := range healthy(n.round, end) {
-				missesRounds := n.round < downtime && strings.Contains(r.panel, " per ")
-				if missesRounds || strings.HasPrefix(r.panel, "Nodes ready") {
+				if strings.HasPrefix(r.panel, "Nodes ready") {
 					r.from = n.restart + downtime + minute
+				}
+				// A node that is down at the start of a round doesn't count that round.
+				if n.restart%n.round == 0 && strings.Contains(r.panel, " per ") {
+					r.from = n.restart + downtime + n.round + 90
 				}
 				want = append(want, r)
 			}
@@ -146,6 +163,58 @@ func TestRestartDoesNotLookLikeAStop(t *testing.T) {
 	}
 }
 
+// A company's Prometheus has its own job names, other targets and other alerts.
+func TestSharedPrometheusShowsOnlyTheNodes(t *testing.T) {
+	t.Parallel()
+	n := network{round: 600, labels: `job="gossip-price-nodes"`, others: []string{
+		`ALERTS{alertname="Watchdog",alertstate="firing"} 1`,
+		`ALERTS{alertname="NodeDown",alertstate="firing",job="node"} 1`,
+		`up{job="node",instance="a"} 0`,
+		`up{job="gossip-price-bootstrap",instance="c"} 0`,
+		`up{job="gossip-price-relay",instance="d"} 0`,
+		`up{job="gossip-price-mirror",instance="e"} 0`,
+		`up{job="gossip-price-nodes",instance="relay"} 1`,
+		`gossip_price_check{job="gossip-price-bootstrap",instance="f",name="peers"} 2`,
+	}}
+	check(t, n, healthy(n.round, fault))
+}
+
+func TestFiringAlertsIncludeThoseWithoutAJob(t *testing.T) {
+	t.Parallel()
+	check(t, network{round: 600, others: []string{
+		`ALERTS{alertname="RelayNotReady",alertstate="firing",job="gossip-price-relay"} 1`,
+		`ALERTS{alertname="NoTargets",alertstate="firing"} 1`,
+		`ALERTS{alertname="VersionSkew",alertstate="firing",network="main"} 1`,
+		`ALERTS{alertname="DiskLow",alertstate="pending",job="gossip-price"} 1`,
+	}}, []reading{{"Firing alerts", 0, minute, 3, 3}})
+}
+
+func TestRelabeledTargetReadsSteadily(t *testing.T) {
+	t.Parallel()
+	n := network{round: 600, relabel: fault - 3*minute}
+	check(t, n, healthy(n.round, end))
+}
+
+// The networks have the same instance names, and differ either in their job or in their network label.
+func TestHealthyNetworkDoesNotHideAnother(t *testing.T) {
+	t.Parallel()
+	for _, labels := range []string{`job="gossip-price-test"`, `job="gossip-price",network="test"`} {
+		t.Run(labels, func(t *testing.T) {
+			t.Parallel()
+			const from, to = fault + 11*minute, fault + 12*minute
+			stopped := network{round: 600, labels: labels, signingStops: fault}
+			promtool(t, append(network{round: 600}.scrapes(to), stopped.scrapes(to)...), expectations(t, []reading{
+				{"Nodes ready/ready", from, to, 4, 4},
+				{"Signing", from, to, 2, 2},
+				{"Last signed round", from, to, 21 * minute, 22 * minute},
+				{"Signatures per member", from, to, 0.5, 0.5},
+				{"Fetch latency", from, to, 0.5, 1},
+			}))
+		})
+	}
+}
+
+// At the time of the queries, one target has two sets of series.
 func TestEveryQueryIsValid(t *testing.T) {
 	t.Parallel()
 	var tests []queryTest
@@ -154,7 +223,36 @@ func TestEveryQueryIsValid(t *testing.T) {
 			tests = append(tests, queryTest{Expr: "(" + query + ") > Inf", Time: "20m"})
 		}
 	}
-	promtool(t, network{round: 600}.scrapes(20*minute), tests)
+	promtool(t, network{round: 600, relabel: 19 * minute}.scrapes(20*minute), tests)
+}
+
+// A subquery keeps all its steps for the whole time range in memory. For a week of 31 members, that is more than the
+// bundled Prometheus has.
+func TestNoPanelHasASubquery(t *testing.T) {
+	t.Parallel()
+	subquery := regexp.MustCompile(`\[[^\]]*:[^\]]*\]`)
+	for _, p := range panels(t) {
+		if found := subquery.FindString(strings.Join(p.queries(""), "\n")); found != "" {
+			t.Errorf("panel %q has the subquery %s, want none", p.Title, found)
+		}
+	}
+}
+
+func TestDashboardFixesNoJobOrDataSource(t *testing.T) {
+	t.Parallel()
+	for _, p := range panels(t) {
+		for _, query := range p.queries("") {
+			if strings.Contains(query, `job="gossip-price`) {
+				t.Errorf("panel %q selects a single job, want every job that starts with gossip-price", p.Title)
+			}
+		}
+	}
+	uids := regexp.MustCompile(`"uid": "(.*)"`).FindAllSubmatch(dashboard(t), -1)
+	for _, uid := range uids[1:] { // the first is the dashboard's own
+		if got, want := string(uid[1]), "${datasource}"; got != want {
+			t.Fatalf("a data source has the uid %q, want %q", got, want)
+		}
+	}
 }
 
 // Grafana's default thresholds turn any value red at 80.
@@ -175,19 +273,25 @@ type panel struct {
 	FieldConfig struct{ Defaults struct{ Thresholds any } }
 }
 
-// panels returns the dashboard's panels by title.
-func panels(t *testing.T) map[string]panel {
+// dashboard returns the dashboard's JSON.
+func dashboard(t *testing.T) []byte {
 	t.Helper()
 	data, err := os.ReadFile("../../deploy/grafana/dashboards/gossip-price.json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var dashboard struct{ Panels []panel }
-	if err := json.Unmarshal(data, &dashboard); err != nil {
+	return data
+}
+
+// panels returns the dashboard's panels by title.
+func panels(t *testing.T) map[string]panel {
+	t.Helper()
+	var parsed struct{ Panels []panel }
+	if err := json.Unmarshal(dashboard(t), &parsed); err != nil {
 		t.Fatal(err)
 	}
 	byTitle := map[string]panel{}
-	for _, p := range dashboard.Panels {
+	for _, p := range parsed.Panels {
 		byTitle[p.Title] = p
 	}
 	return byTitle
@@ -211,12 +315,21 @@ type queryTest struct {
 	Time string `json:"eval_time"`
 }
 
-// check evaluates each reading at every scrape in its period. A failure prints the highest unexpected value.
+// check compares what the dashboard shows of a network with the readings.
 func check(t *testing.T, n network, want []reading) {
+	t.Helper()
+	var last int
+	for _, r := range want {
+		last = max(last, r.to)
+	}
+	promtool(t, n.scrapes(last), expectations(t, want))
+}
+
+// expectations evaluate each reading at every scrape in its period. A failure prints the highest unexpected value.
+func expectations(t *testing.T, want []reading) []queryTest {
 	t.Helper()
 	all := panels(t)
 	var tests []queryTest
-	var last int
 	for _, r := range want {
 		title, legend, _ := strings.Cut(r.panel, "/")
 		queries := all[title].queries(legend)
@@ -230,9 +343,8 @@ func check(t *testing.T, n network, want []reading) {
 				r, value, value, r.low, r.high, r.to-r.from, scrapeInterval)
 			tests = append(tests, queryTest{Expr: unexpected, Time: fmt.Sprintf("%ds", r.to)})
 		}
-		last = max(last, r.to)
 	}
-	promtool(t, n.scrapes(last), tests)
+	return tests
 }
 
 func promtool(t *testing.T, input []series, tests []queryTest) {

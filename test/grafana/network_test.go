@@ -3,6 +3,7 @@
 package grafana_test
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -22,7 +23,10 @@ type network struct {
 	round        int
 	signingStops int
 	storingStops int
-	restart      int // of node a
+	restart      int      // of node a
+	relabel      int      // when node a gets another label, without its old series being marked as stale
+	labels       string   // of both nodes, if not job="gossip-price"
+	others       []string // constant series of other targets, as "SERIES VALUE"
 }
 
 // series is an input series in a promtool test file.
@@ -50,9 +54,19 @@ func (n network) scrapes(end int) []series {
 			}
 		}
 		for name, list := range values {
-			labels := fmt.Sprintf(`{job="gossip-price",instance=%q,`, instance)
+			labels := fmt.Sprintf(`{%s,instance=%q,`, cmp.Or(n.labels, `job="gossip-price"`), instance)
+			if n.relabel != 0 && instance == "a" {
+				at := n.relabel / scrapeInterval
+				later := strings.Repeat("_ ", at) + strings.Join(list[at:], " ")
+				all = append(all, series{strings.Replace(name, "{", labels+`revision="2",`, 1), later})
+				list = list[:at]
+			}
 			all = append(all, series{strings.Replace(name, "{", labels, 1), strings.Join(list, " ")})
 		}
+	}
+	for _, other := range n.others {
+		name, value, _ := strings.Cut(other, " ")
+		all = append(all, series{name, fmt.Sprintf("%s+0x%d", value, end/scrapeInterval)})
 	}
 	return all
 }
