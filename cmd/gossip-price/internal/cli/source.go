@@ -204,8 +204,8 @@ func openPrices(ctx context.Context, url string) (store.Prices, error) {
 	return store.OpenReader(ctx, url)
 }
 
-// restricted is implemented by the databases of package store.
-type restricted interface {
+// Restricted is implemented by the databases of package store.
+type Restricted interface {
 	Restriction(ctx context.Context) (string, error)
 }
 
@@ -218,7 +218,7 @@ func (d *databaseSource) chooseNetwork(ctx context.Context) error {
 		return err
 	}
 	var restriction string
-	if db, ok := d.prices.(restricted); ok && err == nil {
+	if db, ok := d.prices.(Restricted); ok && err == nil {
 		restriction, err = db.Restriction(ctx)
 	}
 	if restriction != "" {

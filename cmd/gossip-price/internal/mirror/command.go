@@ -143,8 +143,7 @@ func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err e
 		}
 		return m.follow(ctx, env, &cfg, timing)
 	}
-	m.observer = &printer{out: env.Stderr}
-	return m.copyOnce(ctx, env.Stdout)
+	return m.copyOnce(ctx, env.Stdout, &printer{out: env.Stderr})
 }
 
 // parse validates the flags. It returns a mirror without a database, and the URL of the database.
@@ -196,7 +195,8 @@ func (f *flags) openRoster() (roster.Source, error) {
 }
 
 // copyOnce copies all sources concurrently, so that a slow one can't delay the others, and prints a summary.
-func (m *mirror) copyOnce(ctx context.Context, out io.Writer) error {
+func (m *mirror) copyOnce(ctx context.Context, out io.Writer, notes *printer) error {
+	m.observer = notes
 	results := make([]tally, len(m.sources))
 	failures := make([]error, len(m.sources))
 	var all sync.WaitGroup
@@ -204,9 +204,7 @@ func (m *mirror) copyOnce(ctx context.Context, out io.Writer) error {
 		all.Go(func() {
 			results[i], failures[i] = m.copyAll(ctx, src)
 			if failures[i] == nil && src.database != nil {
-				if err := src.database.checkNetwork(ctx, m.policy.Network); err != nil {
-					failures[i] = fmt.Errorf("read %s: %w", src.name, err)
-				}
+				failures[i] = m.checkCopy(ctx, src, notes)
 			}
 		})
 	}

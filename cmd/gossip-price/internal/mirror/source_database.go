@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
@@ -93,8 +94,23 @@ func (d *database) list(ctx context.Context, q store.Query) (page, error) {
 	return page{decoded: listed.Rows, Junk: listed.Junk, Next: string(listed.Next)}, err
 }
 
-// checkNetwork returns an error if the database has no rows for the network. Otherwise a wrong --network would look
-// like a complete copy, and the operator might delete the original.
+// checkCopy reports why the copy of a database may be incomplete, before the operator deletes the original.
+func (m *mirror) checkCopy(ctx context.Context, src *source, notes *printer) error {
+	err := src.database.checkNetwork(ctx, m.policy.Network)
+	var restriction string
+	if db, ok := src.database.prices.(cli.Restricted); ok && err == nil {
+		restriction, err = db.Restriction(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("read %s: %w", src.name, err)
+	}
+	if restriction != "" {
+		notes.printf("warning: %s: %s", src.name, restriction)
+	}
+	return nil
+}
+
+// checkNetwork returns an error if the database has no rows for the network.
 func (d *database) checkNetwork(ctx context.Context, network string) error {
 	networks, err := store.NewSeries(d.prices, network, store.Pace{}, time.Now).Networks(ctx)
 	switch {
