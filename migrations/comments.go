@@ -6,6 +6,8 @@ import (
 
 	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5"
+
+	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 )
 
 // comment is the SQL comment of a table, column or index.
@@ -20,13 +22,13 @@ func (c comment) object() string {
 }
 
 func commentSQL(object, text string) string {
-	return "COMMENT ON " + object + " IS " + quoteLiteral(text)
+	return "COMMENT ON " + object + " IS " + schemafile.QuoteLiteral(text)
 }
 
 // takeComments removes the comments from a schema, so that Atlas doesn't compare them, and returns them.
 func takeComments(s *schema.Schema) (comments []comment) {
 	take := func(attributes *[]schema.Attr, c comment) {
-		if found := attribute[*schema.Comment](*attributes); found != nil && found.Text != "" {
+		if found := schemafile.Attribute[*schema.Comment](*attributes); found != nil && found.Text != "" {
 			c.text = found.Text
 			comments = append(comments, c)
 		}

@@ -98,7 +98,9 @@ func (m *migration) lock(ctx context.Context, views []string) error {
 		return fmt.Errorf("read owners of views: %w", err)
 	}
 	unrecorded := migration{tx: m.tx, dry: m.dry, progress: m.progress}
-	return unrecorded.runAll(ctx, append(statements, "LOCK TABLE prices")...)
+	// Once the table is locked, giving up on another lock would spare nobody, and could undo hours of copying.
+	patient := fmt.Sprintf("SET LOCAL lock_timeout = %d", lockTimeout.Milliseconds())
+	return unrecorded.runAll(ctx, append(statements, "LOCK TABLE prices", patient)...)
 }
 
 // The steps that recreate a relation, as SQL literals that sort in the order of execution.

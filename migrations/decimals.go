@@ -35,12 +35,16 @@ func (m *migration) keepDecimals(current, wanted *schema.Table) {
 		if err != nil || kind != fixedType {
 			continue
 		}
-		column, _ := wanted.Column(name)
-		if edited, err := postgres.FormatType(column.Type.Type); err == nil && edited != "numeric" && edited != fixedType {
+		fixed++
+		column, inFile := wanted.Column(name)
+		if !inFile {
+			continue
+		}
+		edited, err := postgres.FormatType(column.Type.Type)
+		if err == nil && edited != "numeric" && edited != fixedType && !m.harmful(column) {
 			m.warnIgnored("column "+name+" of table prices", "ALTER TABLE prices ALTER COLUMN "+name+" TYPE "+edited)
 		}
 		column.Type.Type = stored.Type.Type
-		fixed++
 	}
 	if fixed == len(priceColumns) { // the type already enforces what the constraint checks
 		wanted.Attrs = slices.DeleteFunc(wanted.Attrs, func(attribute schema.Attr) bool {
@@ -122,11 +126,7 @@ func (m *migration) hasDigitsCheck(ctx context.Context) (bool, error) {
 }
 
 // digitsExpression returns the expression of the digitsCheck constraint, or "" if the schema has none.
-func digitsExpression(wanted *schema.Schema) string {
-	prices, exists := wanted.Table("prices")
-	if !exists {
-		return ""
-	}
+func digitsExpression(prices *schema.Table) string {
 	for _, attribute := range prices.Attrs {
 		check, is := attribute.(*schema.Check)
 		if is && check.Name == digitsCheck {

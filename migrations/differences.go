@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/gossip-price/gossip-price/migrations/columns"
+	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 )
 
 // additions returns the changes that add what the database is missing. Any other difference is a warning, unless it
@@ -28,24 +30,28 @@ func (m *migration) additions(ctx context.Context, driver migrate.Driver, wanted
 		case *schema.AddTable:
 			added = append(added, change)
 		case *schema.ModifyTable:
+			addConversions(change)
 			add, ignore, reject := splitChanges(change)
 			added, rejected = append(added, modify(change.T, add...)...), append(rejected, modify(change.T, reject...)...)
 			for _, ignored := range ignore {
 				m.warnAboutChange(ctx, driver, change.T, ignored)
 			}
 		case *schema.ModifySchema: // its comment
-			if c := attribute[*schema.Comment](wanted.Attrs); c != nil {
+			if c := schemafile.Attribute[*schema.Comment](wanted.Attrs); c != nil {
 				m.warnIgnored("the schema's comment", commentSQL("SCHEMA "+pgx.Identifier{wanted.Name}.Sanitize(), c.Text))
 			}
 		default:
 			rejected = append(rejected, change)
 		}
 	}
+	if err := m.admit(subjects(slices.Concat(added, rejected)...)...); err != nil {
+		return nil, err
+	}
 	if len(rejected) > 0 {
 		statements, err := render(ctx, driver, rejected)
 		rejection := fmt.Errorf("%w: the database differs from the expected schema, and migrate does not drop or "+
 			"alter existing objects; check that this is the latest gossip-price, and then, if this SQL is safe "+
-			"for your data, run it yourself and retry:\n%s",
+			"for your data, run it yourself and retry:\n%s;",
 			ErrDestructive, strings.Join(statements, ";\n"))
 		return nil, errors.Join(rejection, err)
 	}
@@ -95,7 +101,7 @@ func (m *migration) differences(ctx context.Context, driver migrate.Driver, want
 // and TimescaleDB both require the key to include the partitioning column.
 func (m *migration) keepPrimaryKey(ctx context.Context, driver migrate.Driver, stored, wanted *schema.Table) {
 	from, to := keyColumns(stored), keyColumns(wanted)
-	if len(from) == 0 || !slices.Contains(from, "id") && attribute[*postgres.Partition](stored.Attrs) == nil {
+	if len(from) == 0 || !slices.Contains(from, "id") && schemafile.Attribute[*postgres.Partition](stored.Attrs) == nil {
 		return
 	}
 	if len(to) > 0 && !slices.Equal(to, []string{"id"}) && !slices.Equal(to, from) {
@@ -120,7 +126,7 @@ func keyColumns(table *schema.Table) (names []string) {
 // keepUnalterable warns about a changed partition key or generation expression, and hides it from Atlas, which would
 // fail because it has no SQL for that.
 func (m *migration) keepUnalterable(stored, wanted *schema.Table) {
-	if key := attribute[*postgres.Partition](wanted.Attrs); key != nil && key != attribute[*postgres.Partition](stored.Attrs) {
+	if key := schemafile.Attribute[*postgres.Partition](wanted.Attrs); key != nil && key != schemafile.Attribute[*postgres.Partition](stored.Attrs) {
 		remedy := "give the table a new name, and copy its rows"
 		if wanted.Name == "prices" {
 			remedy = "remove the block, and run migrate --partition"
@@ -131,12 +137,18 @@ func (m *migration) keepUnalterable(stored, wanted *schema.Table) {
 	wanted.Attrs = schema.RemoveAttr[*postgres.Partition](wanted.Attrs)
 	for _, to := range wanted.Columns {
 		from, exists := stored.Column(to.Name)
-		if !exists || generated(to) == nil || generated(from) != nil && generated(from).Expr == generated(to).Expr {
+		if !exists || schemafile.Generated(to) == nil {
 			continue
 		}
-		if generated(from) == nil { // dropping it would lose its values
+		old := schemafile.Generated(from)
+		if old != nil && old.Expr == schemafile.Generated(to).Expr {
+			continue
+		}
+		switch {
+		case m.harmful(to):
+		case old == nil: // dropping it would lose its values
 			m.warn("column %s of table %s can't become a generated column; give it a new name in schema.hcl", to.Name, wanted.Name)
-		} else {
+		default:
 			m.warnIgnored("column "+to.Name+" of table "+wanted.Name, fmt.Sprintf("ALTER TABLE %s DROP COLUMN %s",
 				pgx.Identifier{wanted.Schema.Name, wanted.Name}.Sanitize(), pgx.Identifier{to.Name}.Sanitize()))
 		}
@@ -144,9 +156,19 @@ func (m *migration) keepUnalterable(stored, wanted *schema.Table) {
 	}
 }
 
-// generated returns the expression of a generated column, or nil.
-func generated(column *schema.Column) *schema.GeneratedExpr {
-	return attribute[*schema.GeneratedExpr](column.Attrs)
+// addConversions adds a USING clause to each change of a column to another kind of type, which Postgres would otherwise
+// reject. Text needs none, and a cast to varchar(n) would cut long values silently.
+func addConversions(table *schema.ModifyTable) {
+	for _, change := range table.Changes {
+		c, is := change.(*schema.ModifyColumn)
+		if !is || reflect.TypeOf(c.From.Type.Type) == reflect.TypeOf(c.To.Type.Type) {
+			continue
+		}
+		_, isText := c.To.Type.Type.(*schema.StringType)
+		if kind, err := postgres.FormatType(c.To.Type.Type); err == nil && !isText {
+			c.Extra = append(c.Extra, &postgres.ConvertUsing{X: pgx.Identifier{c.To.Name}.Sanitize() + "::" + kind})
+		}
+	}
 }
 
 // splitChanges sorts the changes to a table. Objects that exist only in the database belong to the user, so changes
@@ -182,13 +204,17 @@ func endangersRows(table string, change schema.Change) bool {
 		return change.From.Unique && !change.To.Unique
 	case *schema.ModifyColumn:
 		isUsed := slices.Contains(strings.Split(used, ", "), change.To.Name)
-		return isUsed && change.Change != schema.ChangeDefault || !allNodesCanInsert(change.From) && allNodesCanInsert(change.To)
+		return isUsed && change.Change != schema.ChangeDefault ||
+			!schemafile.AllNodesCanInsert(change.From) && schemafile.AllNodesCanInsert(change.To)
 	}
 	return false
 }
 
 // warnAboutChange reports a change to a table that migrate doesn't apply.
 func (m *migration) warnAboutChange(ctx context.Context, driver migrate.Driver, table *schema.Table, change schema.Change) {
+	if m.admit(subjects(change)...) != nil { // warnAboutFile reports it
+		return
+	}
 	object, fix := "the primary key", change
 	switch change := change.(type) {
 	case *schema.ModifyColumn:
@@ -225,12 +251,12 @@ func (m *migration) checkRepeatable(ctx context.Context, text []byte) error {
 	if m.dry || len(m.ran) == 0 {
 		return nil
 	}
-	wanted, fills, err := readSchema(text)
+	file, err := readSchema(text)
 	if err != nil {
 		return err
 	}
-	next := migration{tx: m.tx, dry: true}
-	if err = next.migrateSchema(ctx, wanted, fills); err == nil && len(next.ran) > 0 {
+	next := migration{tx: m.tx, file: file, dry: true}
+	if err = next.migrateSchema(ctx); err == nil && len(next.ran) > 0 {
 		err = fmt.Errorf("it would repeat %s", strings.Join(next.ran, "; "))
 	}
 	if err != nil {

@@ -12,14 +12,15 @@ import (
 	"ariga.io/atlas/sql/postgres"
 	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5"
+
+	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 )
 
 // largeTable is the size, in bytes, from which building an index would hold up inserts noticeably.
 const largeTable = 32 << 20
 
 // ErrIndexUnfinished means that a migration was applied, except for an index that only makes reads faster.
-var ErrIndexUnfinished = errors.New("the other changes were applied, and nodes work without this index; to finish it, " +
-	"run migrate again, without --partition or --decimals, when no long transaction such as pg_dump is open")
+var ErrIndexUnfinished = errors.New("the other changes were applied, and nodes work without this index")
 
 // leafTables is a query for the tables that hold the rows of prices: its partitions, or else itself.
 const leafTables = `SELECT * FROM pg_class WHERE relkind = 'r'
@@ -31,6 +32,8 @@ type index struct {
 	table      string // qualified and quoted, because the user may run our SQL with another search_path
 	definition string // what follows the table's name in CREATE INDEX
 	where      string // the WHERE clause that ends the definition, if any
+	place      string // where schema.hcl defines it
+	harm       error  // why it must not be built
 }
 
 func (i index) createSQL() string {
@@ -55,9 +58,9 @@ const indexExists = `EXISTS (SELECT FROM pg_index JOIN pg_class ON oid = indexre
 
 // missingIndexes returns the indexes that an existing prices table doesn't have, including those that an
 // interrupted build left invalid. It removes them from the wanted schema, so that they are built after the commit.
-func (m *migration) missingIndexes(ctx context.Context, driver migrate.Driver, wanted *schema.Schema) ([]index, error) {
-	prices, _ := wanted.Table("prices")
-	table := pgx.Identifier{wanted.Name, "prices"}.Sanitize()
+func (m *migration) missingIndexes(ctx context.Context, driver migrate.Driver) ([]index, error) {
+	prices := m.file.Prices
+	table := pgx.Identifier{m.file.Schema.Name, "prices"}.Sanitize()
 	const query = "SELECT to_regclass($1) IS NOT NULL AND NOT " + indexExists
 	var missing []index
 	var kept []*schema.Index
@@ -77,10 +80,12 @@ func (m *migration) missingIndexes(ctx context.Context, driver migrate.Driver, w
 		}
 		_, definition, _ := strings.Cut(statements[0], `."prices" `)
 		var where string
-		if predicate := attribute[*postgres.IndexPredicate](i.Attrs); predicate != nil {
+		if predicate := schemafile.Attribute[*postgres.IndexPredicate](i.Attrs); predicate != nil {
 			where = strings.TrimRightFunc(" WHERE "+predicate.P, unicode.IsSpace)
 		}
-		missing = append(missing, index{name: i.Name, table: table, definition: definition, where: where})
+		missing = append(missing, index{
+			name: i.Name, table: table, definition: definition, where: where, place: m.file.Describe(i), harm: m.takeHarm(i),
+		})
 	}
 	prices.Indexes = kept
 	return missing, nil
@@ -89,12 +94,21 @@ func (m *migration) missingIndexes(ctx context.Context, driver migrate.Driver, w
 // addIndex builds an index, or warns if that would block inserts on a large table. Postgres can't index a partitioned
 // table concurrently, but its CREATE INDEX adopts the indexes that the partitions already have.
 func (o *optional) addIndex(ctx context.Context, i index) (added bool, err error) {
+	if i.harm != nil {
+		return false, i.harm
+	}
 	var work indexWork
+	var noSession string // why a concurrent build is impossible
 	err = o.step(ctx, func(ctx context.Context) (err error) {
-		if work, err = o.remainingWork(ctx, i); err != nil || work.isDone || work.isLarge {
-			return err
+		work, err = o.remainingWork(ctx, i)
+		switch {
+		case err != nil || work.isDone:
+		case !work.isLarge:
+			err = o.runAll(ctx, append(work.drops(), i.createSQL())...)
+		case !work.isHypertable:
+			noSession, err = o.keepSession(ctx)
 		}
-		return o.runAll(ctx, append(work.drops(), i.createSQL())...)
+		return err
 	})
 	switch {
 	case err != nil:
@@ -108,10 +122,9 @@ func (o *optional) addIndex(ctx context.Context, i index) (added bool, err error
 		o.skipIndex(i, "TimescaleDB can't build it without blocking inserts",
 			"run this SQL, which blocks inserts into one chunk at a time", append(work.drops(), i.perChunkSQL()))
 		return false, nil
-	case o.pooled: // a concurrent build needs the settings and the lock of one session
-		o.skipIndex(i, "migrate can't build it through a connection pooler without blocking inserts",
-			"either point GP_DATABASEURL directly at the server, or run each of these statements outside a transaction",
-			work.concurrentSQL())
+	case noSession != "":
+		o.skipIndex(i, "migrate can't build it without blocking inserts "+noSession,
+			"run each of these statements outside a transaction", work.concurrentSQL())
 		return false, nil
 	}
 	if err = o.runConcurrently(ctx, work.concurrentSQL()); err == nil && work.isPartitioned {

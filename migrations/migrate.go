@@ -7,7 +7,6 @@
 package migrations
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	_ "embed"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/migrations/grants"
+	"github.com/gossip-price/gossip-price/migrations/internal/review"
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
 )
 
@@ -29,15 +29,6 @@ var schemaHCL []byte
 // ErrDestructive is wrapped by errors that reject a migration because it would drop or alter an existing
 // object.
 var ErrDestructive = errors.New("not an additive change")
-
-const (
-	// lockKey identifies the advisory lock that serializes migrations of a database. It is "gossip-p" in ASCII.
-	lockKey = 0x676f737369702d70
-	// lockTimeout limits the wait for the advisory lock and for each table lock.
-	lockTimeout = time.Minute
-	// lockRetry is the delay between attempts to take the advisory lock.
-	lockRetry = 100 * time.Millisecond
-)
 
 // Options configures Run.
 type Options struct {
@@ -66,7 +57,11 @@ type Options struct {
 //
 // Run uses a single transaction and returns the SQL statements it executed, with passwords redacted. It
 // returns none if the database is up to date. Concurrent migrations are safe: one runs while the others wait
-// for up to a minute.
+// for up to a minute. If another session is using the table, Run tries again for a minute, rather than make every query
+// queue behind it.
+//
+// Run fails instead of creating anything in schema.hcl that would alter, lose or duplicate the nodes' rows. If the
+// database has it already, Run tells o.OnNote.
 //
 // Comments, vacuum settings and non-unique indexes on an existing prices table are optional, and follow the commit. A
 // large table is indexed while inserts continue. Where that is impossible, Run skips the index and tells o.OnNote how
@@ -87,11 +82,9 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if o.schema == nil {
 		o.schema = schemaHCL
 	}
-	wanted, fills, err := readSchema(o.schema)
-	if err != nil {
+	if _, err := readSchema(o.schema); err != nil { // needs no server
 		return nil, err
 	}
-	digits := digitsExpression(wanted) // read first, because migrateSchema may remove the constraint from wanted
 	config, err := pgurl.Parse(o.DatabaseURL)
 	if err != nil {
 		return nil, err
@@ -110,33 +103,77 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 		return nil, fmt.Errorf("connect to database: %w", err)
 	}
 	defer func() { _ = conn.Close() }() // fails only if a canceled transaction has closed it
-	tx, err := begin(ctx, conn)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = tx.Rollback() }() // no-op after a commit
 	searchPath := config.ConnConfig.RuntimeParams["search_path"]
-	if err := prepare(ctx, tx, searchPath, lockTimeout, 0); err != nil { // rewriting a large table is slow
-		return nil, err
+	var m *migration
+	var notes []string // of the latest try
+	try := func(wait time.Duration) error {
+		notes = nil
+		m = &migration{progress: o.Progress, onNote: func(text string) { notes = append(notes, text) }}
+		return m.start(ctx, conn, o, nodes, searchPath, wait)
 	}
-	m := migration{tx: tx, progress: o.Progress, onNote: o.OnNote}
-	// A plan leaves an existing table alone. It can change a new one, which no other session sees.
-	err = tx.QueryRowContext(ctx, "SELECT $1 AND to_regclass(quote_ident(current_schema()) || '.prices') IS NOT NULL",
-		o.PlanOnly).Scan(&m.dry)
+	began := time.Now()
+	pause := func() {
+		if o.Progress != nil {
+			o.Progress("-- waiting for another session, such as pg_dump, to release the table", time.Since(began))
+		}
+		global.Wait(ctx, tryPause)
+	}
+	err = retryOnLock(lockTimeout, try, pause, func() []string { return lockHolders(ctx, conn) })
+	m.onNote = o.OnNote
+	for _, text := range notes {
+		m.note(text)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("look up table prices: %w", err)
-	}
-	if err := m.migrateSchema(ctx, wanted, fills); err != nil {
 		return nil, err
 	}
+	defer func(tx *sql.Tx) { _ = tx.Rollback() }(m.tx) // no-op after a commit
 	if m.dry && m.addsColumns {
 		return append(m.ran, "-- indexes, comments, privileges and conversions can be planned once the new columns exist"), nil
 	}
+	return m.finish(ctx, conn, searchPath, o.PlanOnly)
+}
+
+// start begins the migration's transaction and makes the required changes, waiting for each lock no longer than wait.
+// The transaction stays open unless that fails.
+func (m *migration) start(
+	ctx context.Context, conn *sql.Conn, o Options, nodes grants.Role, searchPath string, wait time.Duration,
+) (err error) {
+	if m.file, err = readSchema(o.schema); err != nil { // each try needs a new copy, because the comparison changes it
+		return err
+	}
+	digits := digitsExpression(m.file.Prices) // read first, because migrateSchema may remove the constraint
+	if m.tx, err = begin(ctx, conn); err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			_ = m.tx.Rollback() // fails only if the transaction has already ended
+		}
+	}()
+	if err := prepare(ctx, m.tx, searchPath, wait, 0); err != nil { // rewriting a large table is slow
+		return err
+	}
+	err = m.tx.QueryRowContext(ctx, "SELECT to_regclass(quote_ident(current_schema()) || '.prices') IS NULL").Scan(&m.createsPrices)
+	if err != nil {
+		return fmt.Errorf("look up table prices: %w", err)
+	}
+	// A plan leaves an existing table alone. It can change a new one, which no other session sees.
+	m.dry = o.PlanOnly && !m.createsPrices
+	if m.problems, err = review.Prices(ctx, m.tx, m.file); err != nil {
+		return err
+	}
+	if err := m.migrateSchema(ctx); err != nil {
+		return err
+	}
+	m.warnAboutFile()
+	if m.dry && m.addsColumns {
+		return nil
+	}
 	if o.NodeURL != "" {
 		nodes.OnCreate = m.noteNewRole
-		ran, err := nodes.Apply(ctx, tx)
+		ran, err := nodes.Apply(ctx, m.tx)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		m.ran = append(m.ran, ran...)
 	}
@@ -144,39 +181,14 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 		err = m.partition(ctx, o.Partition)
 	}
 	if grants.Denied(err) {
-		return nil, fmt.Errorf("%w; run migrate as a superuser or as a member of the role that owns it", err)
+		return fmt.Errorf("%w; run migrate as a superuser or as a member of the role that owns it", err)
 	} else if err != nil {
-		return nil, err
+		return err
 	}
 	if err := m.grantToNodes(ctx); err != nil {
-		return nil, err
+		return err
 	}
-	if err := m.checkRepeatable(ctx, o.schema); err != nil {
-		return nil, err
-	}
-	return m.finish(ctx, conn, searchPath, o.PlanOnly)
-}
-
-// begin starts a transaction that holds the migration lock. It waits for the lock outside of any transaction, because
-// the other migration's concurrent index build would wait for that transaction in turn.
-func begin(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
-	for deadline := time.Now().Add(lockTimeout); time.Now().Before(deadline); global.Wait(ctx, lockRetry) {
-		// At a stricter isolation level, the transaction would see the tables as they were before it got its locks.
-		tx, err := conn.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
-		if err != nil {
-			return nil, fmt.Errorf("connect to database: %w", err)
-		}
-		var locked bool
-		err = tx.QueryRowContext(ctx, fmt.Sprintf("SELECT pg_try_advisory_xact_lock(%d)", lockKey)).Scan(&locked)
-		if locked {
-			return tx, nil
-		}
-		if err := cmp.Or(err, tx.Rollback()); err != nil {
-			return nil, fmt.Errorf("acquire migration lock: %w", err)
-		}
-	}
-	return nil, errors.New("acquire migration lock: gave up because another migration is running on this database; " +
-		"try again later")
+	return m.checkRepeatable(ctx, o.schema)
 }
 
 // prepare configures the transaction. searchPath comes from the URL and may be empty. It is set again here

@@ -9,24 +9,27 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
-)
 
-// lockNotAvailable is the SQLSTATE of a statement that exceeded lock_timeout.
-const lockNotAvailable = "55P03"
+	"github.com/gossip-price/gossip-price/migrations/internal/review"
+	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
+)
 
 // migration executes statements in a transaction and records them for display.
 type migration struct {
 	tx       *sql.Tx
-	dry      bool // only record the statements
+	file     *schemafile.File
+	problems []review.Problem // of the file
+	dry      bool             // only record the statements
 	progress func(statement string, running time.Duration)
 	onNote   func(text string)
 	ran      []string
 
-	indexes     []index   // those that migrateSchema left to addIndexes
-	comments    []comment // those that migrateSchema left to addComments
-	addsColumns bool      // migrateSchema adds a column to an existing table
-	partitions  bool      // the migration converts the table to partitions
-	committed   bool      // only optional work remains
+	indexes       []index   // those that migrateSchema left to addIndexes
+	comments      []comment // those that migrateSchema left to addComments
+	createsPrices bool      // the table is new
+	addsColumns   bool      // migrateSchema adds a column to an existing table
+	partitions    bool      // the migration converts the table to partitions
+	committed     bool      // only optional work remains
 }
 
 // run executes and records a statement.
@@ -43,9 +46,6 @@ func (m *migration) execute(ctx context.Context, statement string) error {
 	stop := m.reportProgress(statement)
 	_, err := m.tx.ExecContext(ctx, statement)
 	stop()
-	if !m.committed {
-		err = explainLockTimeout(err)
-	}
 	if err != nil {
 		return fmt.Errorf("run %q: %w", statement, err)
 	}
@@ -79,16 +79,6 @@ func (m *migration) attempt(ctx context.Context, step func() error) (failure *pg
 		return nil, fmt.Errorf("release savepoint: %w", err)
 	}
 	return failure, nil
-}
-
-// explainLockTimeout adds the cause and the remedy to a lock timeout. Other errors are returned unchanged.
-func explainLockTimeout(err error) error {
-	pgErr, is := errors.AsType[*pgconn.PgError](err)
-	if !is || pgErr.Code != lockNotAvailable {
-		return err
-	}
-	return fmt.Errorf("%w; gave up because another session, such as a long query or pg_dump, is using the table; "+
-		"nothing was changed, try again later", err)
 }
 
 // firstProgressDelay is how long a statement runs before its first progress report. The delay doubles after

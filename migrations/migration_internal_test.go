@@ -44,3 +44,39 @@ func TestLockTimeoutErrorNamesTheCause(t *testing.T) {
 		t.Errorf("got %v, want the unrelated error %v unchanged", err, other)
 	}
 }
+
+func TestLockIsAwaitedOnlyIfNoSessionOutlastsTheTries(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		freeAfter         time.Duration // when the last session leaves
+		isBackup          bool          // or else short queries overlap
+		succeeds, holdsUp bool
+	}{
+		"short backup": {freeAfter: 20 * time.Second, isBackup: true, succeeds: true},
+		"long backup":  {freeAfter: time.Hour, isBackup: true},
+		"busy table":   {freeAfter: time.Hour, succeeds: true, holdsUp: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			var longest time.Duration
+			try := func(wait time.Duration) error {
+				longest = max(longest, wait)
+				if time.Since(began) >= c.freeAfter || !c.isBackup && wait > briefWait {
+					return nil
+				}
+				<-time.After(wait)
+				return &pgconn.PgError{Code: lockNotAvailable}
+			}
+			holders := func() []string {
+				if c.isBackup {
+					return []string{"backup", time.Now().String()}
+				}
+				return []string{time.Now().String()}
+			}
+			err := retryOnLock(lockTimeout, try, func() { <-time.After(tryPause) }, holders)
+			if (err == nil) != c.succeeds || (longest > briefWait) != c.holdsUp || time.Since(began) > 2*lockTimeout {
+				t.Errorf("%s: got %v after %v, with waits of up to %v; want %+v", name, err, time.Since(began), longest, c)
+			}
+		})
+	}
+}

@@ -27,7 +27,8 @@ const (
 )
 
 // optional adds what nodes can work without: vacuum settings, non-unique indexes on prices, and comments. It does so
-// after the migration's commit, in short transactions, so that a failure undoes nothing else.
+// after the migration's commit, in short transactions, so that a failure undoes nothing else. A plan, and the work on
+// a table that no other session sees yet, stay in the migration's transaction.
 type optional struct {
 	*migration
 
@@ -44,14 +45,19 @@ func (m *migration) finish(ctx context.Context, conn *sql.Conn, searchPath strin
 	}
 	o := optional{migration: m, conn: conn, searchPath: searchPath, pooled: pooled}
 	o.dry = planOnly
-	if !planOnly {
-		if err := o.commitMigration(ctx); err != nil {
-			return nil, grants.AddPasswordHint(err, m.ran...)
+	if !planOnly && !m.createsPrices {
+		if err := o.commitMigration(); err != nil {
+			return nil, err
 		}
 	}
 	o.stepOrWarn(ctx, "vacuum settings", o.tuneVacuum)
 	err = o.addIndexes(ctx)
 	o.stepOrWarn(ctx, "comments", o.addComments)
+	if !planOnly && m.createsPrices {
+		if err := o.commitMigration(); err != nil {
+			return nil, err
+		}
+	}
 	return m.ran, cmp.Or(err, ctx.Err())
 }
 
@@ -70,22 +76,41 @@ func (m *migration) isPooled(ctx context.Context, conn *sql.Conn) (bool, error) 
 	return announced != backend, nil
 }
 
-// commitMigration commits the required changes. It first extends the migration lock and the settings from prepare to
-// the session, for runConcurrently, unless a pooler would pass them on to other clients.
-func (o *optional) commitMigration(ctx context.Context) error {
-	const keepForSession = `SELECT pg_advisory_lock($1), count(set_config(name, setting, false)) FROM pg_settings
-		WHERE name IN ('search_path', 'DateStyle', 'TimeZone', 'client_encoding', 'standard_conforming_strings',
-			'statement_timeout', 'transaction_timeout', 'client_connection_check_interval')`
-	if !o.pooled {
-		if _, err := o.tx.ExecContext(ctx, keepForSession, int64(lockKey)); err != nil {
-			return fmt.Errorf("keep migration lock: %w", err)
-		}
-	}
+// commitMigration commits the required changes.
+func (o *optional) commitMigration() error {
 	if err := o.tx.Commit(); err != nil {
-		return fmt.Errorf("commit migration: %w", err)
+		return grants.AddPasswordHint(fmt.Errorf("commit migration: %w", err), o.ran...)
 	}
 	o.committed = true
 	return nil
+}
+
+// keepSession extends the migration lock and the settings from prepare to the session, for runConcurrently. If it can't,
+// it returns the circumstance that prevents it.
+func (o *optional) keepSession(ctx context.Context) (obstacle string, err error) {
+	const (
+		permitted = "SELECT has_function_privilege('pg_advisory_lock(bigint)', 'EXECUTE')"
+		keep      = `SELECT pg_advisory_lock($1), set_config('statement_timeout', '0', false), count(set_config(name, setting, false))
+			FROM pg_settings WHERE name IN ('search_path', 'DateStyle', 'TimeZone', 'client_encoding',
+				'standard_conforming_strings', 'transaction_timeout', 'client_connection_check_interval')`
+	)
+	if o.pooled { // it would pass them on to other clients
+		return "unless GP_DATABASEURL points directly at the server instead of a connection pooler", nil
+	}
+	var mayLock bool
+	if err := o.tx.QueryRowContext(ctx, permitted).Scan(&mayLock); err != nil {
+		return "", fmt.Errorf("read privilege on pg_advisory_lock: %w", err)
+	}
+	if !mayLock {
+		return "unless it may execute pg_advisory_lock", nil
+	}
+	if o.dry {
+		return "", nil
+	}
+	if _, err := o.tx.ExecContext(ctx, keep, int64(lockKey)); err != nil {
+		return "", fmt.Errorf("keep migration lock: %w", err)
+	}
+	return "", nil
 }
 
 // addIndexes tries every missing index. Its error wraps ErrIndexUnfinished.
@@ -103,10 +128,22 @@ func (o *optional) addIndexes(ctx context.Context) error {
 			o.warn("index %s can't be planned: %v", i.name, err)
 			o.ran = append(o.ran, fmt.Sprintf("-- index %q is missing", i.name))
 		} else if err != nil {
-			failures = append(failures, fmt.Errorf("add index %s: %w; %w", i.name, err, ErrIndexUnfinished))
+			failures = append(failures, fmt.Errorf("add index %s: %w; %w%s", i.name, err, ErrIndexUnfinished, indexRemedy(i, err)))
 		}
 	}
 	return errors.Join(failures...)
+}
+
+// indexRemedy returns advice to append to a failed build. It suggests a retry only if one can succeed.
+func indexRemedy(i index, err error) string {
+	if i.harm != nil || grants.Denied(err) { // the error has its own
+		return ""
+	}
+	// The classes are: unsupported feature, bad data, invalid SQL, and a limit such as the size of an entry.
+	if failure, is := errors.AsType[*pgconn.PgError](err); is && slices.Contains([]string{"0A", "22", "42", "54"}, failure.Code[:2]) {
+		return "; to add it, correct " + i.place
+	}
+	return "; to finish it, run migrate again, without --partition or --decimals, when no long transaction such as pg_dump is open"
 }
 
 func (o *optional) stepOrWarn(ctx context.Context, what string, work func(context.Context) error) {
@@ -119,12 +156,13 @@ func (o *optional) stepOrWarn(ctx context.Context, what string, work func(contex
 	}
 }
 
-// step runs work in a transaction of its own, with short timeouts. A plan stays in the migration's transaction, because
-// a new table exists only there.
+// step runs work in a transaction of its own, with short timeouts. Before the commit, it uses a savepoint instead.
 func (o *optional) step(ctx context.Context, work func(context.Context) error) (err error) {
-	if o.dry {
+	before := len(o.ran)
+	if !o.committed {
 		failure, err := o.attempt(ctx, func() error { return work(ctx) })
 		if failure != nil {
+			o.ran = o.ran[:before]
 			return failure
 		}
 		return err
@@ -132,7 +170,6 @@ func (o *optional) step(ctx context.Context, work func(context.Context) error) (
 	if o.tx, err = begin(ctx, o.conn); err != nil {
 		return err
 	}
-	before := len(o.ran)
 	defer func() {
 		if err != nil {
 			_ = o.tx.Rollback() // fails only if the transaction has already ended

@@ -13,28 +13,26 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/gossip-price/gossip-price/migrations/grants"
+	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 )
 
 const ownerHint = "GP_DATABASEURL must connect as the owner of the tables"
 
 // readSchema parses a schema in the format of schema.hcl.
-func readSchema(text []byte) (*schema.Schema, []fill, error) {
-	var wanted schema.Schema
-	if err := postgres.EvalHCLBytes(text, &wanted, nil); err != nil {
-		return nil, nil, fmt.Errorf("read schema.hcl: %w", err)
-	}
-	fills, err := readFills(text, &wanted)
+func readSchema(text []byte) (*schemafile.File, error) {
+	file, err := schemafile.Read(text)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read schema.hcl: %w", err)
+		return nil, err
 	}
-	for _, table := range wanted.Tables {
+	for _, table := range file.Schema.Tables {
 		applyImplicitRules(table)
 	}
-	return &wanted, fills, nil
+	return file, nil
 }
 
-// migrateSchema adds the objects of the wanted schema that are missing from the database.
-func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fills []fill) error {
+// migrateSchema adds the objects of schema.hcl that are missing from the database.
+func (m *migration) migrateSchema(ctx context.Context) error {
+	wanted := m.file.Schema
 	driver, err := postgres.Open(m.tx)
 	if err != nil {
 		return err
@@ -50,9 +48,13 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 		return fmt.Errorf("find schema: search_path contains no schema that user %q can access; "+
 			"create the schema, or grant USAGE on it", user.String)
 	}
+	if wanted.Name != "public" && wanted.Name != name.String {
+		m.warn("%s has no effect, and the tables are in schema %s; choose their schema with search_path=NAME in every "+
+			"database URL", m.file.Describe(wanted), name.String)
+	}
 	wanted.Name = name.String
 	m.comments = takeComments(wanted)
-	if m.indexes, err = m.missingIndexes(ctx, driver, wanted); err != nil {
+	if m.indexes, err = m.missingIndexes(ctx, driver); err != nil {
 		return err
 	}
 	changes, err := m.additions(ctx, driver, wanted)
@@ -60,7 +62,7 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 		return err
 	}
 	m.addsColumns = slices.ContainsFunc(changes, addsColumn)
-	changes, err = m.addFilled(ctx, changes, fills)
+	changes, err = m.addFilled(ctx, changes)
 	if err != nil {
 		return err
 	}
@@ -85,7 +87,7 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 			return err
 		}
 	}
-	if err := m.fillInserts(ctx, name.String, fills); err != nil {
+	if err := m.fillInserts(ctx, name.String); err != nil {
 		return err
 	}
 	return m.ensureStoreID(ctx)

@@ -1,6 +1,7 @@
 # This file is the source of truth for the Postgres schema. `gossip-price migrate` applies it, making additive
 # changes only. If you change an existing column, index, constraint or comment, it prints the SQL for you to run.
-# What you remove here stays in the database. See "Edit the schema" in docs/guides/database.md.
+# It refuses an edit that would spoil rows, and warns about a block or attribute that has no effect. What you remove
+# here stays in the database. See "Edit the schema" in docs/guides/database.md.
 #
 # Older nodes insert rows without any column that is added later, so a new column in prices needs one of:
 #
@@ -11,7 +12,7 @@
 # With fill, `migrate` adds the column, backfills existing rows, and creates a trigger that fills the rows
 # inserted by older nodes.
 #
-# To add a column, edit three files:
+# A column for your own queries needs only this file. To add one that nodes write and serve, edit three files:
 #
 #   this file                       add the column, with a comment
 #   consensus/row.go                add a Row field with the column's name in JSON; set it in Certificate.Row

@@ -12,6 +12,8 @@ import (
 	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 )
 
 // speller compares the SQL in a table's definition by its meaning. Atlas compares it as text, but Postgres has its own
@@ -65,8 +67,10 @@ func (s *speller) respell(ctx context.Context, stored, wanted *schema.Table) err
 			}
 		}
 	}
-	from, to := attribute[*postgres.Partition](stored.Attrs), attribute[*postgres.Partition](wanted.Attrs)
-	sameKey := func(a, b *postgres.PartitionPart) bool { return s.sameKey(ctx, keySQL(a.C, a.X), keySQL(b.C, b.X)) }
+	from, to := schemafile.Attribute[*postgres.Partition](stored.Attrs), schemafile.Attribute[*postgres.Partition](wanted.Attrs)
+	sameKey := func(a, b *postgres.PartitionPart) bool {
+		return s.sameKey(ctx, schemafile.KeySQL(a.C, a.X), schemafile.KeySQL(b.C, b.X))
+	}
 	if from != nil && to != nil && strings.EqualFold(from.T, to.T) && slices.EqualFunc(from.Parts, to.Parts, sameKey) {
 		stored.Attrs = append(schema.RemoveAttr[*postgres.Partition](stored.Attrs), to)
 	}
@@ -90,10 +94,10 @@ func (s *speller) respellColumn(ctx context.Context, stored, wanted *schema.Colu
 		stored.Type.Type = wanted.Type.Type
 	}
 	sameValue := func(other string) bool { return s.same(ctx, "("+value+")::"+kind, "("+other+")::"+kind) }
-	switch from, to := generated(stored), generated(wanted); {
+	switch from, to := schemafile.Generated(stored), schemafile.Generated(wanted); {
 	case from != nil && to != nil && sameValue(to.Expr):
 		from.Expr = to.Expr
-	case from == nil && sameValue(valueSQL(wanted.Default)):
+	case from == nil && sameValue(schemafile.DefaultSQL(wanted)):
 		stored.Default = wanted.Default
 	case from == nil && value != "NULL":
 		stored.Default = &schema.RawExpr{X: value}
@@ -101,13 +105,13 @@ func (s *speller) respellColumn(ctx context.Context, stored, wanted *schema.Colu
 }
 
 func (s *speller) respellIndex(ctx context.Context, stored, wanted *schema.Index) {
-	from, to := attribute[*postgres.IndexPredicate](stored.Attrs), attribute[*postgres.IndexPredicate](wanted.Attrs)
+	from, to := schemafile.Attribute[*postgres.IndexPredicate](stored.Attrs), schemafile.Attribute[*postgres.IndexPredicate](wanted.Attrs)
 	if from != nil && to != nil && s.same(ctx, from.P, to.P) {
 		from.P = to.P
 	}
 	for i := range min(len(stored.Parts), len(wanted.Parts)) {
 		from, to := stored.Parts[i], wanted.Parts[i]
-		if s.sameKey(ctx, keySQL(from.C, from.X), keySQL(to.C, to.X)) {
+		if s.sameKey(ctx, schemafile.KeySQL(from.C, from.X), schemafile.KeySQL(to.C, to.X)) {
 			from.C, from.X = to.C, to.X
 		}
 	}
@@ -116,36 +120,6 @@ func (s *speller) respellIndex(ctx context.Context, stored, wanted *schema.Index
 // sameKey compares parts of an index or partition key. It disregards a collation, which Atlas doesn't inspect.
 func (s *speller) sameKey(ctx context.Context, a, b string) bool {
 	return s.same(ctx, a, b) || s.same(ctx, "("+a+`) COLLATE "C"`, "("+b+`) COLLATE "C"`)
-}
-
-// keySQL returns a part of a key, which is either a column or an expression.
-func keySQL(column *schema.Column, expression schema.Expr) string {
-	if column != nil {
-		return pgx.Identifier{column.Name}.Sanitize()
-	}
-	return valueSQL(expression)
-}
-
-func valueSQL(value schema.Expr) string {
-	switch value := value.(type) {
-	case *schema.RawExpr:
-		return value.X
-	case *schema.Literal:
-		if len(value.V) > 1 && strings.HasPrefix(value.V, "'") && strings.HasSuffix(value.V, "'") {
-			return value.V
-		}
-		return quoteLiteral(value.V)
-	}
-	return "NULL"
-}
-
-// quoteLiteral returns a string constant that is valid whatever standard_conforming_strings is.
-func quoteLiteral(text string) string {
-	quoted := "'" + strings.NewReplacer("'", "''", `\`, `\\`).Replace(text) + "'"
-	if strings.Contains(text, `\`) {
-		return "E" + quoted
-	}
-	return quoted
 }
 
 // applyImplicitRules makes the changes that Postgres makes silently when it creates a table: it truncates long names,
@@ -166,14 +140,4 @@ func applyImplicitRules(table *schema.Table) {
 		truncate(&column.Name)
 		column.Type.Null = column.Type.Null && !slices.Contains(keyColumns(table), column.Name)
 	}
-}
-
-// attribute returns the first attribute of type T, or nil.
-func attribute[T schema.Attr](attributes []schema.Attr) (none T) {
-	for _, a := range attributes {
-		if found, is := a.(T); is {
-			return found
-		}
-	}
-	return none
 }

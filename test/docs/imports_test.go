@@ -35,8 +35,13 @@ func allowedImports() map[string][]string {
 		"migrations/pgurl":               {},
 		"migrations/internal/partitions": {},
 		"migrations/grants":              {"migrations/columns", "migrations/internal/partitions", "migrations/pgurl"},
-		"migrations":                     {"migrations/columns", "migrations/grants", "migrations/internal/partitions", "migrations/pgurl"},
-		"gossip":                         {},
+		"migrations/internal/schemafile": {"migrations/grants"},
+		"migrations/internal/review":     {"migrations/columns", "migrations/grants", "migrations/internal/schemafile"},
+		"migrations": {
+			"migrations/columns", "migrations/grants", "migrations/internal/partitions", "migrations/internal/review",
+			"migrations/internal/schemafile", "migrations/pgurl",
+		},
+		"gossip": {},
 		"node/members": {
 			"consensus", "consensus/roster", "consensus/signing", "consensus/wire", "node/internal/agreement",
 			"node/internal/stagger",

@@ -28,10 +28,14 @@ it as the database owner. If GP_NODEDATABASEURL is set, migrate also creates the
 role in that URL, or updates its password. SQLite needs no migration.
 
 A regular migration never drops or alters a column. Adding a column can lock a
-large table for a while, so review the SQL with --plan first. If an existing
-object or its comment differs from the schema, migrate warns and prints the SQL
-that changes it. It fails instead if the nodes rely on it, as with the primary
-key or a column type.
+large table for a while, so review the SQL with --plan first. While another
+session, such as a backup, uses the table, migrate retries for a minute. If an
+existing object differs from the schema, migrate warns and prints the SQL that
+changes it. It fails instead if the nodes rely on it, as with the primary key or
+a column type.
+
+If you edit schema.hcl, migrate refuses to create anything that would alter,
+lose or duplicate rows, and warns about each part that has no effect.
 
 Non-unique indexes on prices are added after the other changes are committed,
 and a failure is only a warning. A large table is indexed while inserts

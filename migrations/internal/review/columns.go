@@ -1,0 +1,219 @@
+package review
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ariga.io/atlas/sql/postgres"
+	"ariga.io/atlas/sql/schema"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/gossip-price/gossip-price/migrations/columns"
+	"github.com/gossip-price/gossip-price/migrations/grants"
+	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
+)
+
+// column is a column of the file's prices table.
+type column struct {
+	*schema.Column
+
+	quoted, kind string // its name and type in SQL
+	nodeType     string // the type in which nodes read it, if they do
+	sampled      bool   // nodeRows has it
+	written      bool   // nodes send its value
+}
+
+// table checks that everything that nodes use is in the file.
+func (r *review) table() {
+	prices := r.file.Prices
+	for _, used := range columns.All().Columns {
+		if _, found := prices.Column(used.Name); !found {
+			r.harm(prices, "has no column %s, which nodes need; restore it, and create a view if you want other columns", used.Name)
+			r.unknown = append(r.unknown, used.Name)
+		}
+	}
+	if _, found := r.file.Schema.Table("price_store"); !found {
+		r.harm(prices, "needs the table price_store beside it; restore that table")
+	}
+	if schemafile.Attribute[*postgres.Partition](prices.Attrs) != nil {
+		r.caution(prices, "has a partition block, so nodes can't store a row until its partition exists; "+
+			"create the partitions, or leave the block out and run migrate --partition")
+	}
+}
+
+// columns checks each column, in the order in which an insert computes them, and records the steps of that insert.
+func (r *review) columns(ctx context.Context) {
+	all := r.describeColumns()
+	var first []string
+	for _, c := range all {
+		first = append(first, r.initialValue(ctx, c)+" AS "+c.quoted)
+	}
+	r.steps = []step{{strings.Join(first, ", "), "prices"}}
+	for _, c := range all {
+		if !c.written && r.file.FillOf(c.Column) == nil && schemafile.Generated(c.Column) == nil {
+			r.defaultValue(ctx, all, c)
+		}
+	}
+	byTrigger := func(a, b column) int { return strings.Compare(a.Name, b.Name) } // triggers fire in the order of their names
+	for _, c := range slices.SortedFunc(slices.Values(all), byTrigger) {
+		if fill := r.file.FillOf(c.Column); fill != nil {
+			inTrigger := "SELECT " + group(fill.Expression) + " FROM (SELECT new.*) new_row"
+			r.compute(ctx, all, c, formula{"fill", fill.Expression, inTrigger, "new"})
+		}
+	}
+	for _, c := range all {
+		if generated := schemafile.Generated(c.Column); generated != nil && !c.written {
+			r.compute(ctx, all, c, formula{"generation expression", generated.Expr, generated.Expr, "prices"})
+		}
+	}
+	r.createdTime(ctx)
+}
+
+func (r *review) describeColumns() (all []column) {
+	nodeTypes := map[string]string{}
+	for _, used := range columns.All().Columns {
+		nodeTypes[used.Name] = used.Type
+	}
+	for _, c := range r.file.Prices.Columns {
+		kind, err := postgres.FormatType(c.Type.Type)
+		if err != nil {
+			r.harm(c, "has an invalid type: %v", err)
+		}
+		all = append(all, column{
+			Column: c, quoted: pgx.Identifier{c.Name}.Sanitize(), kind: kind, nodeType: nodeTypes[c.Name],
+			sampled: slices.Contains(strings.Split(grants.Written+", created_time", ", "), c.Name),
+			written: slices.Contains(strings.Split(columns.Written().String(), ", "), c.Name),
+		})
+	}
+	return all
+}
+
+// initialValue checks a column's type, and returns SQL for its value before any default or trigger.
+func (r *review) initialValue(ctx context.Context, c column) string {
+	identity := schemafile.Attribute[*postgres.Identity](c.Attrs)
+	if c.written && (schemafile.Generated(c.Column) != nil || identity != nil && identity.Generation != "BY DEFAULT") {
+		r.harm(c.Column, "can't be generated, because nodes write it; add a column with another name instead")
+	}
+	usable := r.usableType(ctx, c)
+	switch {
+	case c.written && c.sampled && usable:
+		return c.quoted + "::" + c.kind
+	case c.written && c.sampled:
+		return c.quoted
+	case c.written || !usable || identity != nil:
+		r.unknown = append(r.unknown, c.Name)
+		return "NULL"
+	}
+	return "NULL::" + c.kind
+}
+
+// usableType checks that a column's type exists, and that it keeps what nodes write.
+func (r *review) usableType(ctx context.Context, c column) bool {
+	const syntaxError = "42601"
+	if c.kind == c.nodeType {
+		return true
+	}
+	if _, is := c.Type.Type.(*postgres.SerialType); is {
+		return false
+	}
+	category := func(kind string) string {
+		return "(SELECT typcategory FROM pg_type WHERE oid = pg_typeof((SELECT NULL::" + kind + " WHERE false)))"
+	}
+	exists := r.ask(ctx, "SELECT "+category(c.kind)+" IS NOT NULL")
+	if exists.mistake != nil && exists.mistake.Code != syntaxError { // sql("text COMPRESSION lz4") is valid only in a table
+		r.harm(c.Column, "can't be created: %s; correct the type, or create it with SQL first", exists.mistake.Message)
+	}
+	if !exists.yes || !c.sampled {
+		return exists.yes
+	}
+	// Unlike a cast to text, concat keeps the padding of char(n).
+	keeps := func(samples string) answer {
+		return r.ask(ctx, fmt.Sprintf("SELECT %s = %s AND bool_and(concat(%s::%s)::%s = %[3]s) FROM %[6]s prices",
+			category(c.kind), category(c.nodeType), c.quoted, c.kind, c.nodeType, rows(samples)))
+	}
+	if a := keeps(ordinary); a.no || a.mistake != nil {
+		r.harm(c.Column, "has the type %s, which alters or rejects what nodes write; use type = %s, "+
+			"and convert the value in a view or in a column of your own", c.kind, c.nodeType)
+		return false
+	}
+	if a := keeps(largest); a.no || a.mistake != nil {
+		r.caution(c.Column, "has the type %s, which is too small for some values that nodes can write; "+
+			"unless you are sure of your network's values, use type = %s", c.kind, c.nodeType)
+	}
+	return true
+}
+
+var (
+	// relativeTime matches a constant that Postgres replaces with a time when it creates the column.
+	relativeTime = regexp.MustCompile(`(?i)^'\s*(now|today|tomorrow|yesterday)\b[^']*'(::[\w ]*time[\w ]*|::date)?$`)
+	quotedCall   = regexp.MustCompile(`^'\w+\(.*\)'$`)
+)
+
+func (r *review) defaultValue(ctx context.Context, all []column, c column) {
+	value := schemafile.DefaultSQL(c.Column)
+	if _, isTime := c.Type.Type.(*schema.TimeType); isTime && relativeTime.MatchString(value) {
+		r.harm(c.Column, `would give every row the time of the migration; write default = sql("now()")`)
+		r.unknown = append(r.unknown, c.Name)
+		return
+	}
+	if quotedCall.MatchString(value) {
+		r.caution(c.Column, `has the text %s as its default; to call the function, write default = sql("..")`, value)
+	}
+	r.compute(ctx, all, c, formula{"default", value, value, "prices"})
+}
+
+// formula gives a column its value.
+type formula struct {
+	what, fromFile string // its name for the user, and its SQL as written
+	sql, alias     string // its SQL in an insert, and the name of the row there
+}
+
+// compute checks a column's formula, and adds it to the steps.
+func (r *review) compute(ctx context.Context, all []column, c column, f formula) {
+	if !c.written && slices.Contains(r.unknown, c.Name) {
+		return
+	}
+	value := group(f.sql) + "::" + c.kind
+	forAll := func(condition string) answer {
+		return r.ask(ctx, "SELECT bool_and("+condition+") FROM "+rows(ordinary, r.steps...)+" "+f.alias, f.fromFile)
+	}
+	a := forAll("num_nulls(" + value + ") = 0")
+	text, isText := c.Type.Type.(*schema.StringType)
+	switch {
+	case a.mistake != nil:
+		r.harm(c.Column, "has a %s that would make inserts fail: %s; correct it", f.what, a.mistake.Message)
+	case a.no && !c.Type.Null && mentions([]string{f.fromFile}, slices.Concat(namesInRows, []string{"select"})...):
+		r.caution(c.Column, "has a %s that is null for some rows, which nodes then can't store; "+
+			"make sure that it covers all of your pairs", f.what)
+	case a.no && !c.Type.Null:
+		r.harm(c.Column, "has a %s that is null for some rows, which nodes then can't store; give it a value with coalesce", f.what)
+	case isText && text.Size > 0 && forAll(fmt.Sprintf("length(rtrim(%s::text)) <= %d", group(f.sql), text.Size)).no:
+		r.harm(c.Column, "has a %s that is too long for the type %s; use type = text", f.what, c.kind) // the cast would cut it
+	case c.written: // only older nodes need the formula
+	case a.yes || a.no:
+		list := make([]string, len(all))
+		for i, other := range all {
+			list[i] = other.quoted
+			if other.Column == c.Column {
+				list[i] = value + " AS " + c.quoted
+			}
+		}
+		r.steps = append(r.steps, step{strings.Join(list, ", "), f.alias})
+		return
+	}
+	if !c.written {
+		r.unknown = append(r.unknown, c.Name)
+	}
+}
+
+// createdTime checks the column by which readers follow the table.
+func (r *review) createdTime(ctx context.Context) {
+	const isNow = "(created_time BETWEEN now() - interval '1 minute' AND clock_timestamp() + interval '1 minute') IS TRUE"
+	if r.ask(ctx, "SELECT bool_and("+isNow+") FROM "+r.stored(ordinary), isNow).no {
+		c, _ := r.file.Prices.Column("created_time")
+		r.harm(c, `must be the time of the insert, because readers follow the table by it; write default = sql("now()")`)
+	}
+}

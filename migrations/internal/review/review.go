@@ -1,0 +1,125 @@
+// Package review checks the prices table of schema.hcl against the rows that nodes write.
+//
+// Postgres evaluates each type, expression and key on sample rows, in a read-only SELECT. That needs no table and no
+// privilege, takes no lock, fires no trigger, and tells which object is at fault.
+package review
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
+)
+
+// Problem is a finding about an object of the prices table.
+type Problem struct {
+	Object any    // the table, or one of its columns, indexes, checks or keys
+	Text   string // names the line and the fix
+	// Harmful means that a network's ordinary rows would be altered, lost or duplicated. Otherwise, that depends on the
+	// network, and may be what the owner wants.
+	Harmful bool
+}
+
+type review struct {
+	tx   *sql.Tx
+	file *schemafile.File
+
+	steps    []step   // turn a node's row into a stored row
+	unknown  []string // the columns whose values the samples don't predict
+	problems []Problem
+	err      error // the first failure, after which the results are meaningless
+}
+
+// Prices returns the problems of the file's prices table. It changes nothing.
+func Prices(ctx context.Context, tx *sql.Tx, file *schemafile.File) ([]Problem, error) {
+	r := review{tx: tx, file: file}
+	const storedColumns = `SELECT string_agg(attname, E'\n') FROM pg_attribute
+		WHERE attrelid = to_regclass(quote_ident(current_schema()) || '.prices') AND attnum > 0`
+	var stored sql.NullString
+	r.err = tx.QueryRowContext(ctx, storedColumns).Scan(&stored)
+	for name := range strings.Lines(stored.String) {
+		name = strings.TrimSuffix(name, "\n")
+		if _, inFile := file.Prices.Column(name); !inFile { // the owner added it with SQL
+			r.unknown = append(r.unknown, name)
+		}
+	}
+	r.table()
+	// A hardened server may deny a function that the samples need. That must not be blamed on the file.
+	if r.ask(ctx, "SELECT bool_and(prices IS NOT NULL) FROM "+r.stored(ordinary)).yes {
+		r.columns(ctx)
+		r.checks(ctx)
+		r.keys(ctx)
+	}
+	if r.err != nil {
+		return nil, fmt.Errorf("check schema.hcl against sample rows: %w", r.err)
+	}
+	return r.problems, nil
+}
+
+func (r *review) harm(object any, format string, arguments ...any) {
+	r.problems = append(r.problems, Problem{object, r.file.Describe(object) + " " + fmt.Sprintf(format, arguments...), true})
+}
+
+func (r *review) caution(object any, format string, arguments ...any) {
+	r.harm(object, format, arguments...)
+	r.problems[len(r.problems)-1].Harmful = false
+}
+
+// answer is the result of a query for a boolean. With all of its fields empty, the query proved nothing.
+type answer struct {
+	yes, no bool
+	mistake *pgconn.PgError // an error that the file's SQL caused
+}
+
+// ask runs a query that contains the given SQL from the file.
+func (r *review) ask(ctx context.Context, query string, fromFile ...string) answer {
+	if r.err != nil || mentions(fromFile, r.unknown...) {
+		return answer{}
+	}
+	if _, r.err = r.tx.ExecContext(ctx, "SAVEPOINT review; SET LOCAL transaction_read_only = on"); r.err != nil {
+		return answer{}
+	}
+	var result sql.NullBool
+	err := r.tx.QueryRowContext(ctx, query).Scan(&result)
+	failure, rejected := errors.AsType[*pgconn.PgError](err)
+	if !rejected && err != nil {
+		r.err = err
+		return answer{}
+	}
+	_, r.err = r.tx.ExecContext(ctx, "ROLLBACK TO review; RELEASE review")
+	if rejected && isMistake(failure, fromFile) {
+		return answer{mistake: failure}
+	}
+	return answer{yes: result.Valid && result.Bool, no: result.Valid && !result.Bool}
+}
+
+// isMistake reports whether an insert would fail with this error too. Other errors come from the circumstances, such as
+// a call to nextval in a read-only query.
+func isMistake(failure *pgconn.PgError, fromFile []string) bool {
+	switch failure.Code {
+	case "42501": // insufficient privilege
+		return false
+	case "42P01": // undefined table: the migration may create the one in a subquery
+		return !mentions(fromFile, "select", "nextval")
+	}
+	// Bad data, a domain's constraint, invalid SQL, or an error that a function raises.
+	return slices.Contains([]string{"22", "23", "42", "P0"}, failure.Code[:2])
+}
+
+// mentions reports whether any of the SQL contains one of the names as a word.
+func mentions(sql []string, names ...string) bool {
+	text := strings.Join(sql, " ")
+	return slices.ContainsFunc(names, func(name string) bool {
+		return regexp.MustCompile(`(?i)(^|\W)` + regexp.QuoteMeta(name) + `(\W|$)`).MatchString(text)
+	})
+}
+
+// group puts parentheses around SQL from the file, which may end with a comment.
+func group(expression string) string { return "(" + expression + "\n)" }

@@ -1,0 +1,102 @@
+package migrations
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gossip-price/gossip-price/global"
+)
+
+const (
+	// lockKey identifies the advisory lock that serializes migrations of a database. It is "gossip-p" in ASCII.
+	lockKey = 0x676f737369702d70
+	// lockTimeout limits the wait for the advisory lock, and the time spent on tries for a table lock.
+	lockTimeout = time.Minute
+	// lockRetry is the delay between attempts to take the advisory lock.
+	lockRetry = 100 * time.Millisecond
+
+	// briefWait limits one try for a table lock, because every query on the table queues behind it. Autovacuum yields
+	// after one second, and a node waits two for a read.
+	briefWait = 1500 * time.Millisecond
+	// tryPause lets that queue drain before the next try.
+	tryPause = 3500 * time.Millisecond
+
+	// lockNotAvailable is the SQLSTATE of a statement that exceeded lock_timeout.
+	lockNotAvailable = "55P03"
+)
+
+// begin starts a transaction that holds the migration lock. It waits for the lock outside of any transaction, because
+// the other migration's concurrent index build would wait for that transaction in turn.
+func begin(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
+	for deadline := time.Now().Add(lockTimeout); time.Now().Before(deadline); global.Wait(ctx, lockRetry) {
+		// At a stricter isolation level, the transaction would see the tables as they were before it got its locks.
+		tx, err := conn.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
+		if err != nil {
+			return nil, fmt.Errorf("connect to database: %w", err)
+		}
+		var locked bool
+		err = tx.QueryRowContext(ctx, fmt.Sprintf("SELECT pg_try_advisory_xact_lock(%d)", lockKey)).Scan(&locked)
+		if locked {
+			return tx, nil
+		}
+		if err := cmp.Or(err, tx.Rollback()); err != nil {
+			return nil, fmt.Errorf("acquire migration lock: %w", err)
+		}
+	}
+	return nil, errors.New("acquire migration lock: gave up because another migration is running on this database; " +
+		"try again later")
+}
+
+// retryOnLock repeats a transaction until it gets its locks within a brief wait, for up to patience.
+//
+// A table that always has some query running never offers such a moment. So if every session that was in the way at
+// first has finished, the last try waits its turn. Behind a backup, that would only hold everyone up.
+func retryOnLock(patience time.Duration, try func(wait time.Duration) error, pause func(), holders func() []string) error {
+	began := time.Now()
+	err := try(briefWait)
+	if !isLockTimeout(err) {
+		return err
+	}
+	first := holders()
+	for isLockTimeout(err) && time.Since(began) < patience {
+		pause()
+		err = try(briefWait)
+	}
+	if isLockTimeout(err) && !slices.ContainsFunc(holders(), func(h string) bool { return slices.Contains(first, h) }) {
+		err = try(patience)
+	}
+	return explainLockTimeout(err)
+}
+
+// lockHolders identifies the transactions that have a lock on prices. If that fails, it returns one that never ends.
+func lockHolders(ctx context.Context, conn *sql.Conn) []string {
+	const query = `SELECT string_agg(virtualtransaction, ' ') FROM pg_locks JOIN pg_class ON pg_class.oid = relation
+		WHERE relname = 'prices' AND granted AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`
+	var holders sql.NullString
+	if err := conn.QueryRowContext(ctx, query).Scan(&holders); err != nil {
+		return []string{"unknown"}
+	}
+	return strings.Fields(holders.String)
+}
+
+func isLockTimeout(err error) bool {
+	pgErr, is := errors.AsType[*pgconn.PgError](err)
+	return is && pgErr.Code == lockNotAvailable
+}
+
+// explainLockTimeout adds the cause and the remedy to a lock timeout. Other errors are returned unchanged.
+func explainLockTimeout(err error) error {
+	if !isLockTimeout(err) {
+		return err
+	}
+	return fmt.Errorf("%w; gave up because another session, such as a long query or pg_dump, is using the table; "+
+		"nothing was changed, try again later", err)
+}

@@ -1,0 +1,291 @@
+//go:build slow
+
+package migrations_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/migrations"
+	"github.com/gossip-price/gossip-price/test/message"
+	"github.com/gossip-price/gossip-price/test/postgrestest"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+func newColumn(attributes string) edit {
+	return edit{inPrices: `column "mine" { # here;` + attributes + ";}"}
+}
+
+func newCheck(expression string) edit {
+	return edit{inPrices: `check "mine" { # here;expr = "` + expression + `";}`}
+}
+
+func newUnique(columns string) edit {
+	return edit{inPrices: `unique "mine" { # here;columns = [` + columns + "];}"}
+}
+
+func newKey(columns string) edit {
+	return edit{from: "primary_key {; columns = [column.id]", to: "primary_key { # here; columns = [" + columns + "]"}
+}
+
+// createdTime replaces the default of created_time.
+func createdTime(attribute string) edit {
+	const before = `column "created_time" {%s; type = timestamptz(3); null = false; %s`
+	return edit{from: fmt.Sprintf(before, "", `default = sql("now()")`), to: fmt.Sprintf(before, " # here", attribute)}
+}
+
+// harmfulEdit is an edit and the facts that its message needs.
+type harmfulEdit struct {
+	edit
+
+	want string
+}
+
+func harmfulAdditions() []harmfulEdit {
+	return []harmfulEdit{
+		{newColumn(`type = numeric;fill = sql("highest - lowst")`), "fill…lowst"},
+		{newColumn(`type = numeric;fill = sql("prices.highest")`), "fill…prices"},
+		{newColumn(`type = numeric;fill = sql("price / (highest - lowest)")`), "division by zero"},
+		{newColumn(`type = numeric;fill = sql("nullif(highest, lowest)")`), "null…coalesce"},
+		{newColumn(`type = numeric(3, 2);fill = sql("price")`), "overflow"},
+		{newColumn(`type = varchar(3);fill = sql("pair")`), "too long"},
+		{newColumn(`type = int;as = "pair::int"`), "generation expression…ETH-USD"},
+		{newColumn(`type = text;default = sql("NULL")`), "null"},
+		{newColumn(`type = timestamptz;default = "now()"`), `sql("now()")`},
+		{newColumn(`type = date;default = sql("'today'")`), `sql("now()")`},
+		{newColumn(`type = sql("txet");null = true`), "txet"},
+		{newCheck("piar <> ''"), "piar"},
+		{newCheck("price < 0"), "every row"},
+		{newCheck("length(id) = 64"), "every row"},
+		{newUnique("column.pair"), "lost…column.id"},
+		{newUnique("column.created_time"), "lost…column.id"},
+	}
+}
+
+func harmfulChanges() []harmfulEdit {
+	return []harmfulEdit{
+		{retype("price", "numeric", "numeric(20, 2)"), "type = numeric"},
+		{retype("price", "numeric", "double_precision"), "type = numeric"},
+		{retype("lowest", "numeric", "bigint"), "type = numeric"},
+		{retype("pair", "text", "char(20)"), "type = text"},
+		{retype("id", "text", "varchar(64)"), "type = text"},
+		{retype("id", "text", "uuid"), "type = text"},
+		{retype("observed_time", "timestamptz(3)", "timestamptz(0)"), "type = timestamptz"},
+		{retype("round_time", "timestamptz", "date"), "type = timestamptz"},
+		{retype("observers", "integer", `integer;as = "3"`), "can't be generated"},
+		{createdTime(`default = "now()"`), `sql("now()")`},
+		{createdTime(`default = "2020-01-01"`), `sql("now()")`},
+		{newKey("column.pair"), "lost"},
+		{newKey("column.id, column.created_time"), "own copy"},
+	}
+}
+
+func TestHarmfulEditNeverCreatesATable(t *testing.T) {
+	t.Parallel()
+	address := postgrestest.Start(t).Database(t)
+	for _, e := range append(harmfulAdditions(), harmfulChanges()...) {
+		schema, line := e.apply(t)
+		for _, planOnly := range []bool{true, false} {
+			_, err := migrations.RunSchema(t.Context(), migrations.Options{DatabaseURL: address, PlanOnly: planOnly}, schema)
+			if !message.Mentions(fmt.Sprint(err), line+"…"+e.want) {
+				t.Fatalf("%+v: got %v, want %s %s", e.edit, err, line, e.want)
+			}
+		}
+	}
+	for _, e := range []harmfulEdit{
+		{edit{from: `column "observers" {`, to: `column "witnesses" {;default = 0`}, "no column observers"},
+		{edit{from: "primary_key {; columns = [column.id]; }"}, "no primary key"},
+		{edit{from: `table "price_store"`, to: `table "store"`}, "price_store"},
+	} {
+		schema, _ := e.apply(t)
+		_, err := migrations.RunSchema(t.Context(), migrations.Options{DatabaseURL: address}, schema)
+		if !message.Mentions(fmt.Sprint(err), `line…table "prices"…`+e.want) {
+			t.Fatalf("%+v: got %v, want %s", e.edit, err, e.want)
+		}
+	}
+	if n := queryValue(t, address, "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'"); n != "0" {
+		t.Errorf("%s tables were created, want none", n)
+	}
+}
+
+// The table is empty, so Postgres itself would accept most of these edits. Its trigger would notice a test insert.
+func TestHarmfulEditIsNeitherAppliedNorAdvised(t *testing.T) {
+	t.Parallel()
+	address := postgrestest.Start(t).Database(t)
+	apply(t, address)
+	do(t, address, `CREATE SEQUENCE inserts;
+		CREATE FUNCTION count_insert() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM nextval('inserts'); RETURN NULL; END $$;
+		CREATE TRIGGER count_insert BEFORE INSERT ON prices EXECUTE FUNCTION count_insert()`)
+	before := describeSchema(t, address)
+	for i, e := range append(harmfulAdditions(), harmfulChanges()...) {
+		schema, line := e.apply(t)
+		var said string
+		o := migrations.Options{DatabaseURL: address, OnNote: func(text string) { said += text + "\n" }}
+		_, err := migrations.RunSchema(t.Context(), o, schema)
+		said += fmt.Sprint(err)
+		if !message.Mentions(said, line+"…"+e.want) || strings.Contains(said, "ALTER") || err == nil && i < len(harmfulAdditions()) {
+			t.Errorf("%+v: got %s, want %s %s, no SQL, and an error for an addition", e.edit, said, line, e.want)
+		}
+	}
+	if after := describeSchema(t, address); after != before {
+		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
+	}
+	if fired := queryValue(t, address, "SELECT is_called FROM inserts"); fired != "f" {
+		t.Error("the owner's trigger fired, want no insert")
+	}
+}
+
+// Earlier releases applied these edits, and Compose starts no node if migrate fails.
+func TestHarmThatIsAlreadyAppliedOnlyWarns(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	for applied, e := range map[string]edit{
+		"ALTER TABLE prices ALTER price TYPE numeric(20, 2)":               retype("price", "numeric", "numeric(20, 2)"),
+		"ALTER TABLE prices ALTER price TYPE numeric(38, 18)":              retype("price", "numeric", "numeric(20, 2)"),
+		"ALTER TABLE prices ADD mine timestamptz NOT NULL DEFAULT 'now()'": newColumn(`type = timestamptz;default = "now()"`),
+		"ALTER TABLE prices ADD CONSTRAINT mine UNIQUE (pair)":             newUnique("column.pair"),
+		"ALTER TABLE prices ADD CONSTRAINT mine CHECK (price < 0)":         newCheck("price < 0"),
+		`ALTER TABLE prices ADD mine numeric NOT NULL;
+			CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN SELECT (lowst) INTO NEW.mine; END';
+			CREATE TRIGGER prices_fill_mine BEFORE INSERT ON prices FOR EACH ROW EXECUTE FUNCTION f()`: newColumn(
+			`type = numeric;fill = sql("lowst")`),
+	} {
+		o := migrations.Options{DatabaseURL: server.Database(t)}
+		apply(t, o.DatabaseURL)
+		do(t, o.DatabaseURL, applied)
+		schema, line := e.apply(t)
+		if _, warnings := runSchema(t, o, schema); len(warnings) != 1 || !strings.Contains(warnings[0], line) {
+			t.Errorf("after %s: warned %q, want one warning with %s", applied, warnings, line)
+		}
+	}
+}
+
+// These edits work, for every network or for some. The latter get one warning, when they are applied.
+func TestWorkableEditIsApplied(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	row := storetest.NewNetwork(t, "n", 3, 3).Certify(t, 1_763_800_200, 1).Row("n", "ETH-USD")
+	for e, cautions := range map[edit]int{
+		retype("price", "numeric", "numeric(38, 18)"):                               0,
+		retype("id", "text", "char(66)"):                                            0,
+		retype("pair", "text", `sql("text COLLATE \"C\"")`):                         0,
+		retype("observers", "integer", "smallint"):                                  0,
+		retype("lastsigned_time", "timestamptz(3)", "timestamptz(0)"):               0,
+		createdTime(`default = sql("clock_timestamp()")`):                           0,
+		newColumn(`type = numeric;fill = sql("NEW.highest - new_row.lowest")`):      0,
+		newColumn(`type = int;fill = sql("price * 100")`):                           0,
+		newColumn(`type = bigint;fill = sql("(SELECT count(*) FROM price_store)")`): 0,
+		newColumn(`type = bigint;identity {;generated = ALWAYS;}`):                  0,
+		newColumn(`type = text;default = "now"`):                                    0,
+		newUnique("column.network, column.pair, column.round_time"):                 0,
+		newKey("column.id, column.round_time"):                                      0,
+		retype("pair", "text", "varchar(10)"):                                       1,
+		newColumn(`type = text;default = "gen_random_uuid()"`):                      1,
+		newColumn(`type = int;fill = sql("CASE network WHEN 'n' THEN 1 END")`):      1,
+		newCheck("network = 'n'"):                                                   1,
+		newCheck("price < 2"):                                                       1,
+		newUnique("column.round_time"):                                              1,
+	} {
+		o := migrations.Options{DatabaseURL: server.Database(t)}
+		schema, line := e.apply(t)
+		if _, warnings := runSchema(t, o, schema); len(warnings) != cautions || cautions > 0 && !strings.Contains(warnings[0], line) {
+			t.Errorf("%+v: warned %q, want %d warnings with %s", e, warnings, cautions, line)
+		}
+		wantSettled(t, o.DatabaseURL, schema)
+		prices, err := store.Open(t.Context(), o.DatabaseURL)
+		if err != nil {
+			t.Fatal(err)
+		}
+		done, err := prices.Insert(t.Context(), []consensus.Row{row})
+		if err := errors.Join(err, prices.Close()); err != nil || len(done.New) != 1 {
+			t.Errorf("%+v: Insert = %+v, %v; want 1 new row", e, done, err)
+		}
+	}
+}
+
+func TestEditMayUseWhatTheOwnerCreatedWithSQL(t *testing.T) {
+	t.Parallel()
+	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
+	apply(t, o.DatabaseURL)
+	do(t, o.DatabaseURL, "CREATE SEQUENCE numbers; ALTER TABLE prices ADD weight int DEFAULT 1")
+	schema, _ := edit{inPrices: `column "n" {;type = bigint;default = sql("nextval('numbers')");}
+		column "weighted" {;type = numeric;fill = sql("price * weight");}
+		unique "numbered" {;columns = [column.n];}`}.apply(t)
+	runSchema(t, o, schema)
+	wantSettled(t, o.DatabaseURL, schema)
+	insert(t, o.DatabaseURL)
+	if got := queryValue(t, o.DatabaseURL, "SELECT n || ' ' || weighted FROM prices"); got != "1 1" {
+		t.Errorf("n and weighted are %s, want 1 1", got)
+	}
+}
+
+func TestEnumWorksOnceItsTypeExists(t *testing.T) {
+	t.Parallel()
+	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
+	apply(t, o.DatabaseURL)
+	e := newColumn("type = enum.kind;null = true")
+	e.atEnd = `enum "kind" {;schema = schema.public;values = ["spot"];}`
+	schema, line := e.apply(t)
+	if _, err := migrations.RunSchema(t.Context(), o, schema); !message.Mentions(fmt.Sprint(err), line+"…kind…create it with SQL") {
+		t.Fatalf("got %v, want %s and advice to create the type", err, line)
+	}
+	do(t, o.DatabaseURL, "CREATE TYPE kind AS ENUM ('spot')")
+	for run, want := range []int{1, 0} {
+		if ran, warnings := runSchema(t, o, schema); len(ran) != want || len(warnings) != 1 {
+			t.Errorf("run %d: ran %q and warned %q, want %d statements and a warning about the block", run, ran, warnings, want)
+		}
+	}
+}
+
+func TestInvalidIndexAdvisesNoRetry(t *testing.T) {
+	t.Parallel()
+	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
+	apply(t, o.DatabaseURL)
+	for _, definition := range []string{
+		`columns = [column.round_time];where = "piar = 'ETH-USD'"`,
+		`columns = [column.round_time];where = "round_time > now()"`,
+		`on {;expr = "pair::int";}`,
+		`columns = [column.pair];type = GIN`,
+	} {
+		schema, line := edit{inPrices: `index "mine" { # here;` + definition + ";}"}.apply(t)
+		_, err := migrations.RunSchema(t.Context(), o, schema)
+		if !errors.Is(err, migrations.ErrIndexUnfinished) || !strings.Contains(err.Error(), line) || strings.Contains(err.Error(), "again") {
+			t.Errorf("%s: got %v, want only an unfinished index, with %s and no advice to retry", definition, err, line)
+		}
+	}
+}
+
+func TestAdvisedSQLLetsTheRetrySucceed(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	changes := destructiveChanges()
+	changes["text"] = [2]string{"ALTER TABLE prices ALTER observers TYPE text"}
+	for name, change := range changes {
+		address := server.Database(t)
+		apply(t, address)
+		insert(t, address)
+		do(t, address, change[0])
+		_, err := migrations.Apply(t.Context(), address, "")
+		_, advice, _ := strings.Cut(fmt.Sprint(err), "retry:\n")
+		if !strings.HasSuffix(advice, ";") {
+			t.Fatalf("%s: got %v, want SQL that psql runs when it is pasted", name, err)
+		}
+		do(t, address, advice)
+		if _, err := migrations.Apply(t.Context(), address, ""); err != nil {
+			t.Errorf("%s: after %s, got %v, want success", name, advice, err)
+		}
+	}
+}
+
+func TestSchemaNameWithoutEffectWarns(t *testing.T) {
+	t.Parallel()
+	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
+	schema := strings.NewReplacer(`schema "public"`, `schema "oracle"`, "schema.public", "schema.oracle").Replace(migrations.Schema())
+	if _, warnings := runSchema(t, o, schema); len(warnings) != 1 || !message.Mentions(warnings[0], "line…oracle…search_path") {
+		t.Errorf("warned %q, want one warning that names search_path", warnings)
+	}
+}
