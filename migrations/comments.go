@@ -3,12 +3,35 @@ package migrations
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 )
+
+// shippedComments are the comments of an unedited schema.hcl. The binary has no other way to recognize an edit.
+var shippedComments = []string{
+	"One row per pair and round: a price with its signatures, which anyone can verify offline",
+	"EIP-712 digest of the signed columns",
+	"Name of the network that signed the price",
+	"Base and quote asset, such as ETH-USD",
+	"Median of the observed prices, in the quote asset",
+	"Address of the member who proposed the price",
+	"Signers and their signatures of the Merkle root",
+	"Merkle proof from id to the signed root",
+	"Lowest observed price (not covered by the proof)",
+	"Highest observed price (not covered by the proof)",
+	"Number of observations (not covered by the proof)",
+	"Start of the round",
+	"Median time of the observations",
+	"Time of the last signature (not covered by the proof)",
+	"Time when the row was inserted (not covered by the proof)",
+	"A single row with a random ID, which nodes compare to detect that they share this database",
+	"Always true, which limits the table to one row",
+	"Random ID of this database",
+}
 
 // comment is the SQL comment of a table, column or index.
 type comment struct{ kind, relation, column, text string }
@@ -46,7 +69,8 @@ func takeComments(s *schema.Schema) (comments []comment) {
 	return comments
 }
 
-// addComments adds the missing comments. It never replaces one, because an operator may have written it.
+// addComments adds the missing comments. It never replaces one, because the owner may have written it. That is worth a
+// warning only if it makes migrate ignore an edit of schema.hcl.
 func (m *migration) addComments(ctx context.Context) error {
 	const readComment = `SELECT coalesce(col_description(oid, coalesce(attnum, 0)), ''), pg_has_role(relowner, 'USAGE') IS NOT FALSE
 		FROM to_regclass(format('%I.%I', current_schema(), $1::text)) relation LEFT JOIN pg_class ON oid = relation
@@ -61,7 +85,7 @@ func (m *migration) addComments(ctx context.Context) error {
 		}
 		statement := commentSQL(wanted.object(), wanted.text)
 		switch {
-		case stored == wanted.text:
+		case stored == wanted.text, stored != "" && slices.Contains(shippedComments, wanted.text):
 		case stored != "":
 			m.warn("the comment on %s differs from schema.hcl, and migrate kept %q; to replace it, run:\n%s;",
 				wanted.object(), stored, statement)

@@ -188,6 +188,19 @@ func TestCommentIsAddedButNeverReplaced(t *testing.T) {
 	}
 }
 
+// Tools such as PostGraphile keep their settings in comments.
+func TestOwnersCommentsAreKeptSilently(t *testing.T) {
+	t.Parallel()
+	address := postgrestest.Start(t).Database(t)
+	apply(t, address)
+	const ours = "FROM pg_description WHERE objoid IN ('prices'::regclass, 'price_store'::regclass)"
+	do(t, address, "UPDATE pg_description SET description = '@omit' WHERE ctid IN (SELECT ctid "+ours+")")
+	wantSettled(t, address, migrations.Schema())
+	if got := queryValue(t, address, "SELECT DISTINCT description "+ours); got != "@omit" {
+		t.Errorf("the comments are %q, want @omit", got)
+	}
+}
+
 func TestMissingCommentsNeverFailAMigration(t *testing.T) {
 	t.Parallel()
 	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
