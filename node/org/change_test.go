@@ -312,7 +312,7 @@ func TestChangeUpgradesFirstReleaseDirectory(t *testing.T) {
 	// restart the containers.
 	const limits = `(?m)^ +mem_limit:.*\n|^.*max_connections.*\n|^    (?:user|read_only|cap_drop|security_opt|tmpfs):.*\n` +
 		`|bootstrap: \{condition: \w+|^  #.*\n  healthcheck:.*\n` +
-		`|^    environment:\n(?:      PG.*\n)+|^    depends_on:\n      db-volume:.*\n\n  db-volume:.*\n(?:    .*\n)+`
+		`|^    environment:\n(?:      (?:PG|PSQL_).*\n)+|^    depends_on:\n      db-volume:.*\n\n  db-volume:.*\n(?:    .*\n)+`
 	incidental := regexp.MustCompile(limits + `|^#.*\n|#.*|image:.*|/p2p/\w+|:\?[^}]*`)
 	for _, name := range []string{"docker-compose.yaml", "local.sh"} {
 		got := incidental.ReplaceAllString(read(t, released)[name], "")
