@@ -6,6 +6,7 @@
 // interval for rounds under a minute, 10 minutes for rounds up to that length, and an hour for longer ones.
 // A range that ends near the start of a round can count one round too many or too few. So from 60 seconds before a
 // round to 90 seconds into it, the panels use the range that ended 150 seconds earlier.
+// A node counts its first round before it is scraped, which no range can see. In that round, they show the counter.
 package grafana_test
 
 import (
@@ -79,6 +80,18 @@ func TestHealthyNetworkReadsSteadily(t *testing.T) {
 			check(t, network{round: round}, healthy(round, to))
 		})
 	}
+}
+
+// The nodes start in the middle of a round, so their first two rounds are less than 10 minutes apart.
+func TestFirstStartDoesNotLookLikeAStop(t *testing.T) {
+	t.Parallel()
+	const from = launch + 3*minute
+	check(t, network{round: 600}, []reading{
+		{"Signed prices per round", from, fault, 2, 4},
+		{"Stored prices per round", from, fault, 2, 4},
+		{"Observations per member", from, fault, 1, 2},
+		{"Signatures per member", from, fault, 1, 2},
+	})
 }
 
 func TestFaultsShowPromptly(t *testing.T) {
@@ -193,6 +206,10 @@ func TestRelabeledTargetReadsSteadily(t *testing.T) {
 	t.Parallel()
 	n := network{round: 600, relabel: fault - 3*minute}
 	check(t, n, healthy(n.round, end))
+	check(t, network{round: 600, relabel: launch + minute}, []reading{
+		{"Signed prices per round", launch + minute, launch + 3*minute, 2, 2},
+		{"Signatures per member", launch + minute, launch + 3*minute, 1, 1},
+	})
 }
 
 // The networks have the same instance names, and differ either in their job or in their network label.
