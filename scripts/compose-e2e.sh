@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests the Compose cluster end to end with the commands in README.md and docs/guides/compose.md: rows appear
-# and verify, the nodes can't modify them, and prices survive a node failure. With FULL=true, it then
+# and verify, the nodes can't modify them, and prices survive a node failure and a restore. With FULL=true, it then
 # replaces a member of a network created by `org new`, without a restart, while test/docs/consortium.sh founds
 # and changes a network of independent parties.
 # usage: [OFFLINE=1] [FULL=true] scripts/compose-e2e.sh
@@ -24,6 +24,8 @@ engine=  # PID of the Docker daemon, if this script started it
 started= # set once there may be containers to remove
 workdir= # a copy of the project, with its own .env
 consortium= # PID of test/docs/consortium.sh
+backed_up=  # rows that the backup contains
+stored=     # IDs of the rows that existed before the last restore
 
 # follow runs a code block in a pseudo-terminal and prints its output: follow FILE TEXT
 follow() {
@@ -76,6 +78,48 @@ verify_rows() {
     docker run --rm -i --network none "$GOSSIP_PRICE_IMAGE" verify --signers "$(cat roster.txt)" --quorum "$QUORUM" |
     tail -n 2 >&2
   [ "$(sql 'SELECT count(*) - count(DISTINCT (round_time, pair)) FROM prices')" = 0 ] || die "a round has two rows for a pair"
+}
+
+# add_column edits the schema as a user would. It runs before the first build, because a second one takes minutes.
+add_column() {
+  sed -i '/^table "prices" {/r /dev/stdin' migrations/schema.hcl <<'HCL'
+  column "base" {
+    type = text
+    null = false
+    fill = sql("split_part(pair, '-', 1)")
+  }
+HCL
+}
+
+# all_rows includes created_time, which tells a restored row from one that a node has inserted again.
+all_rows() { sql 'SELECT id, created_time, base FROM prices'; }
+
+# includes reports whether the first list has every line of the second.
+includes() { [ -z "$(comm -13 <(sort <<<"$1") <(sort <<<"$2"))" ]; }
+
+back_up() {
+  backed_up=$(all_rows)
+  follow docs/guides/compose.md 'docker-compose exec -T db pg_dump' >&2
+}
+
+# restore loads the backup, without waiting for the nodes to insert the later rows: restore new-volume|in-place
+restore() {
+  wait_for "$ROWS_WAIT" "there are rows since the backup" rows_reach $(($(wc -l <<<"$backed_up") + 1))
+  stored=$(sql 'SELECT id FROM prices')
+  if [ "$1" = new-volume ]; then
+    block docs/guides/compose.md 'docker-compose down' | sed "s/PROJECT/$COMPOSE_PROJECT_NAME/" | bash -e >&2
+  else
+    sql 'DELETE FROM prices' >&2
+  fi
+  follow docs/guides/compose.md 'docker-compose stop' >&2
+  includes "$(all_rows)" "$backed_up" || die "the $1 restore did not load the backup's rows"
+}
+
+refilled() { includes "$(sql 'SELECT id FROM prices')" "$stored"; }
+
+check_restored() {
+  wait_for "$ROWS_WAIT" "the rows since the backup are back" refilled
+  follow docs/guides/compose.md signers= | tail -n 1 | grep -F ' 0 failed' >&2
 }
 
 # check_node_role checks that the nodes' database role can only insert and read rows.
@@ -226,6 +270,7 @@ main() {
   cp -a . "$workdir"
   cd "$workdir"
   rm -f .env
+  add_column
   follow docs/guides/compose.md 'touch .env' >&2
   docker buildx version >/dev/null 2>&1 || export DOCKER_BUILDKIT=0
   docker rmi --force "$GOSSIP_PRICE_IMAGE" >/dev/null 2>&1 || true # left over from an earlier run
@@ -242,6 +287,7 @@ main() {
   follow README.md 'docker-compose exec db psql' | grep ETH-USD >&2
   follow README.md 'docker-compose exec node1' | grep 'node4 ' >&2
   follow docs/guides/compose.md "docker-compose exec db psql -U postgres -P" | grep -i 'Merkle proof' >&2
+  back_up
   check_failed_upgrade
   follow docs/guides/compose.md 'docker-compose build' >&2
   follow docs/guides/compose.md 'docker-compose -f' >&2
@@ -249,20 +295,24 @@ main() {
   check_node_role
   check_limits
   check_feeds
+  restore new-volume
   since=$(sql 'SELECT now()')
   follow docs/guides/compose.md '(for n in' >&2
   follow docs/guides/upgrade.md 'docker-compose run --rm' >&2
   [ "$(sql 'SELECT min(scale(price)) FROM prices')" = 18 ] || die "the prices don't have 18 decimals"
   wait_for "$ROWS_WAIT" "new rows appear after an upgrade" rows_reach 3 "WHERE round_time > '$since'"
+  check_restored
   docker-compose kill node4 >&2
   since=$(sql 'SELECT now()')
   wait_for "$ROWS_WAIT" "new rows appear without node4" rows_reach 3 "WHERE round_time > '$since'"
   docker-compose start node4 >&2
   wait_for 150 "node4 is healthy again" healthy node4
   verify_rows
+  restore in-place
   follow docs/guides/compose.md 'docker-compose exec db psql -U postgres -c "ALTER ROLE' >&2
   since=$(sql 'SELECT now()')
   wait_for "$ROWS_WAIT" "the nodes write with new passwords" rows_reach 2 "WHERE round_time > '$since'"
+  check_restored
   [ "$(stat -c %a .env)" = 600 ] || die "others can read .env"
   add_fifth_node
   docker-compose stop node1 node2 node3 node4 bootstrap >&2
