@@ -240,6 +240,8 @@ check_released_programs() {
   cp "$ROOT/deploy/typescript/test/released-program.mts" "$ROOT/docs/examples/python/released_program.py" .
   released_examples fab73d3 "${start[@]}" 'for await (const { roundTime' >released-fab73d3.mts
   released_examples 6837c82 "${start[@]}" 'const time' 'for await (const update' >released-6837c82.mts
+  released_examples 4e40a08 "${start[@]}" 'const time' 'const tradeTime' >released-4e40a08.mts
+  released_examples 4e40a08 'from pathlib' 'from datetime' >released_4e40a08.py # endless, so only its types are checked
   released_examples fab73d3 'from pathlib' >released_fab73d3.py
   released_examples 6837c82 'from pathlib' 'from datetime' | sed '/update/d' >released_6837c82.py # without the first endless loop
   "$ROOT/deploy/typescript/node_modules/.bin/tsc" --strict --module nodenext --target es2022 released-*.mts
@@ -247,6 +249,7 @@ check_released_programs() {
   "$PYTHON" -m mypy --strict --cache-dir /dev/null --python-executable "$python" released_*.py example.py more.py
   node released-program.mjs
   "$python" released_program.py
+  timeout 120 node released-4e40a08.mjs
   first_lines 4 node released-fab73d3.mjs
   first_lines 3 "$python" released_fab73d3.py
   start_example node released-6837c82.mjs
