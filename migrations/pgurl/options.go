@@ -87,17 +87,28 @@ func applyKeepalives(c *pgconn.Config) {
 	}
 }
 
-// applyHostaddr connects to the address in hostaddr. The host still selects the password and the certificate's name.
+// applyHostaddr connects to each host at its address in hostaddr. The host still selects the password and the
+// certificate's name.
 func applyHostaddr(c *pgconn.Config) error {
-	address := take(c, "hostaddr")
-	if address == "" {
+	list := take(c, "hostaddr")
+	if list == "" {
 		return nil
 	}
-	network, _ := pgconn.NetworkAddress(c.Host, c.Port)
-	if network != "tcp" || hasSeveralHosts(c) || net.ParseIP(address) == nil {
-		return errors.New("hostaddr needs one IP address and one host name; remove it, and use its value as the host")
+	hosts := []pgconn.FallbackConfig{{Host: c.Host, Port: c.Port}}
+	for _, fallback := range c.Fallbacks {
+		hosts = append(hosts, pgconn.FallbackConfig{Host: fallback.Host, Port: fallback.Port})
 	}
-	c.LookupFunc = func(context.Context, string) ([]string, error) { return []string{address}, nil }
+	hosts = slices.Compact(hosts) // sslmode=prefer lists each host twice
+	addresses := strings.Split(list, ",")
+	byHost := map[string][]string{}
+	for i, host := range hosts {
+		network, _ := pgconn.NetworkAddress(host.Host, host.Port)
+		if network != "tcp" || len(addresses) != len(hosts) || net.ParseIP(addresses[i]) == nil {
+			return errors.New("hostaddr needs one IP address for each host name; remove it, and use its values as the hosts")
+		}
+		byHost[host.Host] = append(byHost[host.Host], addresses[i])
+	}
+	c.LookupFunc = func(_ context.Context, host string) ([]string, error) { return byHost[host], nil }
 	return nil
 }
 

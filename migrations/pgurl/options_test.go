@@ -107,3 +107,14 @@ func TestHostaddrIsDialedInPlaceOfTheHost(t *testing.T) {
 	}
 	_ = conn.Close()
 }
+
+func TestEachHostGetsItsHostaddr(t *testing.T) {
+	t.Parallel()
+	config, err := pgurl.Parse("postgres://u:p@a.invalid,b.invalid/d?hostaddr=127.0.0.1,127.0.0.2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := config.ConnConfig.LookupFunc(t.Context(), "b.invalid"); err != nil || !slices.Equal(got, []string{"127.0.0.2"}) {
+		t.Errorf("b.invalid resolves to %q, %v; want 127.0.0.2", got, err)
+	}
+}
