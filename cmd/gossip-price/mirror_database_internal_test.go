@@ -77,6 +77,17 @@ func TestMirrorExplainsUnusableDatabaseSources(t *testing.T) {
 	}
 }
 
+// The operator deletes the original after a move.
+func TestMirrorWarnsAboutNetworksThatItDidNotCopy(t *testing.T) {
+	t.Parallel()
+	rows, signer := signedRows(t, "acme", 1)
+	others, _ := signedRows(t, "other", 1)
+	code, _, stderr := gp(t, "", mirrorArgs(signer, newSQLite(t), storeOf(t, append(rows, others...)))...)
+	if code != 0 || !message.Mentions(stderr, "warning:…not copied…: other") {
+		t.Errorf("got exit code %d and %q, want 0 and a warning that names the network other", code, stderr)
+	}
+}
+
 func TestMirrorReadsExportWhoseNameLooksLikeADatabase(t *testing.T) { //nolint:paralleltest // changes the directory
 	rows, signer := signedRows(t, "acme", 1)
 	t.Chdir(t.TempDir())

@@ -96,7 +96,7 @@ func (d *database) list(ctx context.Context, q store.Query) (page, error) {
 
 // checkCopy reports why the copy of a database may be incomplete, before the operator deletes the original.
 func (m *mirror) checkCopy(ctx context.Context, src *source, notes *printer) error {
-	err := src.database.checkNetwork(ctx, m.policy.Network)
+	others, err := src.database.otherNetworks(ctx, m.policy.Network)
 	var restriction string
 	if db, ok := src.database.prices.(cli.Restricted); ok && err == nil {
 		restriction, err = db.Restriction(ctx)
@@ -104,22 +104,26 @@ func (m *mirror) checkCopy(ctx context.Context, src *source, notes *printer) err
 	if err != nil {
 		return fmt.Errorf("read %s: %w", src.name, err)
 	}
+	if len(others) > 0 {
+		notes.printf("warning: %s also has prices of other networks, which were not copied; use --network to copy each of: %.300s",
+			src.name, health.Named(others, ", "))
+	}
 	if restriction != "" {
 		notes.printf("warning: %s: %s", src.name, restriction)
 	}
 	return nil
 }
 
-// checkNetwork returns an error if the database has no rows for the network.
-func (d *database) checkNetwork(ctx context.Context, network string) error {
+// otherNetworks returns the database's other networks. It fails if the database has no rows for this one.
+func (d *database) otherNetworks(ctx context.Context, network string) ([]string, error) {
 	networks, err := store.NewSeries(d.prices, network, store.Pace{}, time.Now).Networks(ctx)
 	switch {
 	case err != nil || slices.Contains(networks, network):
-		return err
+		return slices.DeleteFunc(networks, func(name string) bool { return name == network }), err
 	case len(networks) == 0:
-		return errors.New("the database has no prices; check that --from names the right one")
+		return nil, errors.New("the database has no prices; check that --from names the right one")
 	}
-	return fmt.Errorf("the database has no prices for network %s; use --network to select one of: %.300s",
+	return nil, fmt.Errorf("the database has no prices for network %s; use --network to select one of: %.300s",
 		network, health.Named(networks, ", "))
 }
 
