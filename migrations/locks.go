@@ -55,23 +55,24 @@ func begin(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
 		"try again later")
 }
 
-// retryOnLock repeats a transaction until it gets its locks within a brief wait, for up to patience.
+// retryOnLock repeats a transaction until it gets its locks, for up to lockTimeout. Each try waits briefly.
 //
-// A table that always has some query running never offers such a moment. So if every session that was in the way at
-// first has finished, the last try waits its turn. Behind a backup, that would only hold everyone up.
-func retryOnLock(patience time.Duration, try func(wait time.Duration) error, pause func(), holders func() []string) error {
-	began := time.Now()
+// A table on which queries overlap never offers such a moment. So once every session that was in the way has finished,
+// the next try waits as long as they took. A backup outlasts the tries, so nobody has to queue behind it.
+func retryOnLock(try func(wait time.Duration) error, pause func(), holders func() []string) error {
+	deadline := time.Now().Add(lockTimeout)
 	err := try(briefWait)
-	if !isLockTimeout(err) {
-		return err
-	}
-	first := holders()
-	for isLockTimeout(err) && time.Since(began) < patience {
-		pause()
-		err = try(briefWait)
-	}
-	if isLockTimeout(err) && !slices.ContainsFunc(holders(), func(h string) bool { return slices.Contains(first, h) }) {
-		err = try(patience)
+	for isLockTimeout(err) && time.Now().Before(deadline) {
+		inTheWay, since := holders(), time.Now()
+		for stillThere := true; stillThere && isLockTimeout(err) && time.Now().Before(deadline); {
+			pause()
+			wait := briefWait
+			stillThere = slices.ContainsFunc(holders(), func(h string) bool { return slices.Contains(inTheWay, h) })
+			if !stillThere {
+				wait += time.Since(since)
+			}
+			err = try(wait)
+		}
 	}
 	return explainLockTimeout(err)
 }

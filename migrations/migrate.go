@@ -118,7 +118,7 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 		}
 		global.Wait(ctx, tryPause)
 	}
-	err = retryOnLock(lockTimeout, try, pause, func() []string { return lockHolders(ctx, conn) })
+	err = retryOnLock(try, pause, func() []string { return lockHolders(ctx, conn) })
 	m.onNote = o.OnNote
 	for _, text := range notes {
 		m.note(text)

@@ -3,6 +3,7 @@ package migrations
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -45,37 +46,52 @@ func TestLockTimeoutErrorNamesTheCause(t *testing.T) {
 	}
 }
 
-func TestLockIsAwaitedOnlyIfNoSessionOutlastsTheTries(t *testing.T) {
+func TestLockIsAwaitedOnlyAsLongAsQueriesTake(t *testing.T) {
 	t.Parallel()
+	const second = time.Second
+	type session struct{ from, until time.Duration }
+	var queries []session // each takes 6 seconds, and they overlap
+	for from := -5 * second; from < 5*time.Minute; from += 2 * second {
+		queries = append(queries, session{from, from + 6*second})
+	}
 	for name, c := range map[string]struct {
-		freeAfter         time.Duration // when the last session leaves
-		isBackup          bool          // or else short queries overlap
-		succeeds, holdsUp bool
+		sessions          []session
+		succeeds          bool
+		within, maxQueued time.Duration
 	}{
-		"short backup": {freeAfter: 20 * time.Second, isBackup: true, succeeds: true},
-		"long backup":  {freeAfter: time.Hour, isBackup: true},
-		"busy table":   {freeAfter: time.Hour, succeeds: true, holdsUp: true},
+		"short backup":        {[]session{{0, 20 * second}}, true, 25 * second, briefWait},
+		"long backup":         {[]session{{0, time.Hour}}, false, 70 * second, briefWait},
+		"busy table":          {queries, true, 20 * second, 6 * second},
+		"busy, then a backup": {append([]session{{5 * second, time.Hour}}, queries...), false, 70 * second, 12 * second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			var longest time.Duration
-			try := func(wait time.Duration) error {
-				longest = max(longest, wait)
-				if time.Since(began) >= c.freeAfter || !c.isBackup && wait > briefWait {
-					return nil
+			open := func() (names []string, left time.Duration) {
+				for i, s := range c.sessions {
+					if now := time.Since(began); s.from <= now && now < s.until {
+						names, left = append(names, strconv.Itoa(i)), max(left, s.until-now)
+					}
 				}
-				<-time.After(wait)
-				return &pgconn.PgError{Code: lockNotAvailable}
+				return names, left
+			}
+			var queued time.Duration
+			try := func(wait time.Duration) error {
+				_, left := open()
+				queued = max(queued, min(wait, left))
+				<-time.After(min(wait, left))
+				if left > wait {
+					return &pgconn.PgError{Code: lockNotAvailable}
+				}
+				return nil
 			}
 			holders := func() []string {
-				if c.isBackup {
-					return []string{"backup", time.Now().String()}
-				}
-				return []string{time.Now().String()}
+				names, _ := open()
+				return names
 			}
-			err := retryOnLock(lockTimeout, try, func() { <-time.After(tryPause) }, holders)
-			if (err == nil) != c.succeeds || (longest > briefWait) != c.holdsUp || time.Since(began) > 2*lockTimeout {
-				t.Errorf("%s: got %v after %v, with waits of up to %v; want %+v", name, err, time.Since(began), longest, c)
+			err := retryOnLock(try, func() { <-time.After(tryPause) }, holders)
+			if (err == nil) != c.succeeds || time.Since(began) > c.within || queued > c.maxQueued {
+				t.Errorf("%s: got %v after %v, and queries queued for %v; want success = %t within %v, and at most %v",
+					name, err, time.Since(began), queued, c.succeeds, c.within, c.maxQueued)
 			}
 		})
 	}
