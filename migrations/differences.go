@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -30,7 +29,6 @@ func (m *migration) additions(ctx context.Context, driver migrate.Driver, wanted
 		case *schema.AddTable:
 			added = append(added, change)
 		case *schema.ModifyTable:
-			addConversions(change)
 			add, ignore, reject := splitChanges(change)
 			added, rejected = append(added, modify(change.T, add...)...), append(rejected, modify(change.T, reject...)...)
 			for _, ignored := range ignore {
@@ -48,7 +46,7 @@ func (m *migration) additions(ctx context.Context, driver migrate.Driver, wanted
 		return nil, err
 	}
 	if len(rejected) > 0 {
-		statements, err := render(ctx, driver, rejected)
+		statements, err := m.advise(ctx, driver, rejected)
 		rejection := fmt.Errorf("%w: the database differs from the expected schema, and migrate does not drop or "+
 			"alter existing objects; check that this is the latest gossip-price, and then, if this SQL is safe "+
 			"for your data, run it yourself and retry:\n%s;",
@@ -156,21 +154,6 @@ func (m *migration) keepUnalterable(stored, wanted *schema.Table) {
 	}
 }
 
-// addConversions adds a USING clause to each change of a column to another kind of type, which Postgres would otherwise
-// reject. Text needs none, and a cast to varchar(n) would cut long values silently.
-func addConversions(table *schema.ModifyTable) {
-	for _, change := range table.Changes {
-		c, is := change.(*schema.ModifyColumn)
-		if !is || reflect.TypeOf(c.From.Type.Type) == reflect.TypeOf(c.To.Type.Type) {
-			continue
-		}
-		_, isText := c.To.Type.Type.(*schema.StringType)
-		if kind, err := postgres.FormatType(c.To.Type.Type); err == nil && !isText {
-			c.Extra = append(c.Extra, &postgres.ConvertUsing{X: pgx.Identifier{c.To.Name}.Sanitize() + "::" + kind})
-		}
-	}
-}
-
 // splitChanges sorts the changes to a table. Objects that exist only in the database belong to the user, so changes
 // that would drop them appear in no list.
 func splitChanges(table *schema.ModifyTable) (added, ignored, rejected []schema.Change) {
@@ -229,7 +212,7 @@ func (m *migration) warnAboutChange(ctx context.Context, driver migrate.Driver, 
 		object, fix = "index "+change.To.Name, &schema.DropIndex{I: change.From}
 	}
 	object += " of table " + table.Name
-	statements, err := render(ctx, driver, modify(table, fix))
+	statements, err := m.advise(ctx, driver, modify(table, fix))
 	if err != nil {
 		m.warn("%s differs from schema.hcl, and migrate left it alone; change it with ALTER TABLE", object)
 		return

@@ -67,6 +67,9 @@ func (m *migration) fillInserts(ctx context.Context, schemaName string) error {
 	const query = `SELECT prosrc FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
 		WHERE tgrelid = $1::regclass AND tgname = $2`
 	for _, f := range m.file.Fills {
+		if m.harmful(f.Column) { // the column exists, or else it would have been refused
+			continue
+		}
 		trigger := f.Table.Name + "_fill_" + f.Column.Name
 		table := pgx.Identifier{schemaName, f.Table.Name}.Sanitize()
 		function := pgx.Identifier{schemaName, trigger}.Sanitize()
@@ -81,12 +84,6 @@ func (m *migration) fillInserts(ctx context.Context, schemaName string) error {
 		bodies, err := m.queryStrings(ctx, query, table, trigger)
 		if err != nil {
 			return fmt.Errorf("look up trigger %s: %w", trigger, err)
-		}
-		if m.harmful(f.Column) { // the column exists, or else it would have been refused
-			if len(bodies) == 0 {
-				return m.admit(f.Column)
-			}
-			continue
 		}
 		if len(bodies) == 0 {
 			if err := m.runAll(ctx, createFunction, createTrigger); err != nil {

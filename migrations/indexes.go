@@ -84,7 +84,7 @@ func (m *migration) missingIndexes(ctx context.Context, driver migrate.Driver) (
 			where = strings.TrimRightFunc(" WHERE "+predicate.P, unicode.IsSpace)
 		}
 		missing = append(missing, index{
-			name: i.Name, table: table, definition: definition, where: where, place: m.file.Describe(i), harm: m.takeHarm(i),
+			name: i.Name, table: table, definition: definition, where: where, place: m.file.Describe(i), harm: m.admitOptional(i),
 		})
 	}
 	prices.Indexes = kept

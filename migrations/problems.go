@@ -39,15 +39,20 @@ func (m *migration) harmful(object any) bool {
 	return slices.ContainsFunc(m.problems, func(p review.Problem) bool { return p.Harmful && p.Object == object })
 }
 
-// takeHarm removes the problems of an optional object, and returns the harmful ones as an error.
-func (m *migration) takeHarm(object any) (err error) {
+// admitOptional is admit for an object that the migration can do without. It returns the harm only once.
+func (m *migration) admitOptional(object any) (harm error) {
 	m.problems = slices.DeleteFunc(m.problems, func(p review.Problem) bool {
-		if p.Harmful && p.Object == object {
-			err = errors.Join(err, errors.New(p.Text))
+		switch {
+		case p.Object != object:
+			return false
+		case p.Harmful:
+			harm = errors.Join(harm, errors.New(p.Text))
+		default:
+			m.note(p.Text)
 		}
-		return p.Object == object
+		return true
 	})
-	return err
+	return harm
 }
 
 // warnAboutFile reports what has no effect, and the harmful objects that the migration didn't have to create.

@@ -51,9 +51,9 @@ func harmfulAdditions() []harmfulEdit {
 		{newColumn(`type = numeric;fill = sql("prices.highest")`), "fill…prices"},
 		{newColumn(`type = numeric;fill = sql("price / (highest - lowest)")`), "division by zero"},
 		{newColumn(`type = numeric;fill = sql("nullif(highest, lowest)")`), "null…coalesce"},
-		{newColumn(`type = numeric(3, 2);fill = sql("price")`), "overflow"},
-		{newColumn(`type = varchar(3);fill = sql("pair")`), "too long"},
-		{newColumn(`type = int;as = "pair::int"`), "generation expression…ETH-USD"},
+		{newColumn(`type = varchar(3);fill = sql("id")`), "too long"},
+		{newColumn(`type = int;fill = sql("price > 1")`), "invalid input syntax"},
+		{newColumn(`type = int;as = "id::int"`), "generation expression…invalid input syntax"},
 		{newColumn(`type = text;default = sql("NULL")`), "null"},
 		{newColumn(`type = timestamptz;default = "now()"`), `sql("now()")`},
 		{newColumn(`type = date;default = sql("'today'")`), `sql("now()")`},
@@ -63,6 +63,7 @@ func harmfulAdditions() []harmfulEdit {
 		{newCheck("length(id) = 64"), "every row"},
 		{newUnique("column.pair"), "lost…column.id"},
 		{newUnique("column.created_time"), "lost…column.id"},
+		{edit{inPrices: `index "mine" { # here;unique = true;on {;expr = "date_trunc('hour', round_time AT TIME ZONE 'UTC')";};}`}, "lost"},
 	}
 }
 
@@ -178,15 +179,21 @@ func TestWorkableEditIsApplied(t *testing.T) {
 		createdTime(`default = sql("clock_timestamp()")`):                           0,
 		newColumn(`type = numeric;fill = sql("NEW.highest - new_row.lowest")`):      0,
 		newColumn(`type = int;fill = sql("price * 100")`):                           0,
-		newColumn(`type = bigint;fill = sql("(SELECT count(*) FROM price_store)")`): 0,
+		newColumn(`type = bigint;fill = sql("(SELECT count(*) FROM price_store)")`): 1,
 		newColumn(`type = bigint;identity {;generated = ALWAYS;}`):                  0,
 		newColumn(`type = text;default = "now"`):                                    0,
 		newUnique("column.network, column.pair, column.round_time"):                 0,
 		newKey("column.id, column.round_time"):                                      0,
 		retype("pair", "text", "varchar(10)"):                                       1,
 		newColumn(`type = text;default = "gen_random_uuid()"`):                      1,
-		newColumn(`type = int;fill = sql("CASE network WHEN 'n' THEN 1 END")`):      1,
-		newCheck("network = 'n'"):                                                   1,
+		newColumn(`type = int;fill = sql("CASE pair WHEN 'ETH-USD' THEN 1 END")`):   1,
+		newColumn(`type = numeric(3, 2);fill = sql("price")`):                       1,
+		newColumn(`type = varchar(8);fill = sql("network")`):                        0,
+		newColumn(`type = smallint;identity {;generated = ALWAYS;}`):                1,
+		retype("network", "text", "varchar(10)"):                                    1,
+		newCheck("round_time < '2026-01-01'"):                                       1,
+		newCheck("strpos(sign_data::text, first_signer) > 0"):                       0,
+		newCheck("pair = 'ETH-USD'"):                                                1,
 		newCheck("price < 2"):                                                       1,
 		newUnique("column.round_time"):                                              1,
 	} {
@@ -248,7 +255,7 @@ func TestInvalidIndexAdvisesNoRetry(t *testing.T) {
 	for _, definition := range []string{
 		`columns = [column.round_time];where = "piar = 'ETH-USD'"`,
 		`columns = [column.round_time];where = "round_time > now()"`,
-		`on {;expr = "pair::int";}`,
+		`on {;expr = "id::int";}`,
 		`columns = [column.pair];type = GIN`,
 	} {
 		schema, line := edit{inPrices: `index "mine" { # here;` + definition + ";}"}.apply(t)
@@ -287,5 +294,45 @@ func TestSchemaNameWithoutEffectWarns(t *testing.T) {
 	schema := strings.NewReplacer(`schema "public"`, `schema "oracle"`, "schema.public", "schema.oracle").Replace(migrations.Schema())
 	if _, warnings := runSchema(t, o, schema); len(warnings) != 1 || !message.Mentions(warnings[0], "line…oracle…search_path") {
 		t.Errorf("warned %q, want one warning that names search_path", warnings)
+	}
+}
+
+func TestAdviceForOwnColumnWorksOnStoredRows(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	for before, after := range map[string]string{
+		"type = numeric;null = true": `type = numeric;fill = sql("highest - lowest")`,
+		`type = text;default = "1"`:  "type = integer;default = 1",
+	} {
+		o := migrations.Options{DatabaseURL: server.Database(t)}
+		schema, _ := newColumn(before).apply(t)
+		runSchema(t, o, schema)
+		insert(t, o.DatabaseURL)
+		schema, _ = newColumn(after).apply(t)
+		_, warnings := runSchema(t, o, schema)
+		_, advice, _ := strings.Cut(strings.Join(warnings, ""), "\n")
+		do(t, o.DatabaseURL, advice)
+		wantSettled(t, o.DatabaseURL, schema)
+	}
+}
+
+// The samples can't know the user's pairs, or the settings of the nodes' role.
+func TestEditThatDependsOnTheNetworkIsNeverRefused(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	for _, e := range []edit{
+		newColumn(`type = sql("ours");fill = sql("pair::ours")`),
+		newColumn(`type = int;fill = sql("rank_of(price)")`),
+		newColumn(`type = text;default = sql("current_setting('app.region')")`),
+		{inPrices: `column "who" {;type = text;default = sql("current_user");};check "mine" { # here;expr = "who <> 'postgres'";}`},
+	} {
+		o := migrations.Options{DatabaseURL: server.Database(t)}
+		do(t, o.DatabaseURL, `CREATE TYPE ours AS ENUM ('A-B');
+			CREATE FUNCTION rank_of(numeric) RETURNS int LANGUAGE plpgsql AS $$ BEGIN RAISE 'unknown'; END $$`)
+		schema, line := e.apply(t)
+		if _, warnings := runSchema(t, o, schema); len(warnings) != 1 || !strings.Contains(warnings[0], line) {
+			t.Errorf("%+v: warned %q, want one warning with %s", e, warnings, line)
+		}
+		wantSettled(t, o.DatabaseURL, schema)
 	}
 }

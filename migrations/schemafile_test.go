@@ -23,7 +23,7 @@ func (e edit) apply(t *testing.T) (schema, line string) {
 		t.Fatalf("schema.hcl has no %q", e.from)
 	}
 	schema = strings.Replace(schema, lines(e.from), lines(e.to), 1) + lines(e.atEnd) + "\n"
-	before, _, _ := strings.Cut(schema, "# here")
+	before, _, _ := strings.Cut(schema, "# here\n")
 	return schema, fmt.Sprintf("line %d:", strings.Count(before, "\n")+1)
 }
 

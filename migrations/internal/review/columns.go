@@ -97,6 +97,9 @@ func (r *review) initialValue(ctx context.Context, c column) string {
 	if c.written && (schemafile.Generated(c.Column) != nil || identity != nil && identity.Generation != "BY DEFAULT") {
 		r.harm(c.Column, "can't be generated, because nodes write it; add a column with another name instead")
 	}
+	if identity != nil && c.kind == "smallint" {
+		r.caution(c.Column, "runs out of values after 32,767 inserts, and then no row can be stored; use type = bigint")
+	}
 	usable := r.usableType(ctx, c)
 	switch {
 	case c.written && c.sampled && usable:
@@ -180,18 +183,27 @@ func (r *review) compute(ctx context.Context, all []column, c column, f formula)
 	forAll := func(condition string) answer {
 		return r.ask(ctx, "SELECT bool_and("+condition+") FROM "+rows(ordinary, r.steps...)+" "+f.alias, f.fromFile)
 	}
-	a := forAll("num_nulls(" + value + ") = 0")
+	assigned := value
+	if f.what == "fill" { // where a cast would have to be explicit, the trigger converts the value through text
+		assigned = fmt.Sprintf(`CASE WHEN EXISTS (SELECT FROM pg_cast WHERE castcontext = 'e' AND castsource = pg_typeof(%s)
+			AND casttarget = pg_typeof(%s)) THEN concat(%[1]s)::%[3]s ELSE %[2]s END`, group(f.sql), value, c.kind)
+	}
+	a := forAll("num_nulls(" + assigned + ") = 0")
 	text, isText := c.Type.Type.(*schema.StringType)
+	subject, isGuess := "has a "+f.what+" that", r.isGuess(f.fromFile)
+	if isGuess {
+		r.guessed = append(r.guessed, c.Name)
+	}
+	if mentions([]string{f.fromFile}, "select", "nextval") {
+		r.caution(c.Column, "%s runs with the nodes' privileges; grant their roles access to the table or sequence in it", subject)
+	}
 	switch {
 	case a.mistake != nil:
-		r.harm(c.Column, "has a %s that would make inserts fail: %s; correct it", f.what, a.mistake.Message)
-	case a.no && !c.Type.Null && mentions([]string{f.fromFile}, slices.Concat(namesInRows, []string{"select"})...):
-		r.caution(c.Column, "has a %s that is null for some rows, which nodes then can't store; "+
-			"make sure that it covers all of your pairs", f.what)
+		r.fails(c.Column, a.certain, subject, a.mistake.Message)
 	case a.no && !c.Type.Null:
-		r.harm(c.Column, "has a %s that is null for some rows, which nodes then can't store; give it a value with coalesce", f.what)
+		r.fails(c.Column, !isGuess, subject, "its value can be null, so it needs coalesce")
 	case isText && text.Size > 0 && forAll(fmt.Sprintf("length(rtrim(%s::text)) <= %d", group(f.sql), text.Size)).no:
-		r.harm(c.Column, "has a %s that is too long for the type %s; use type = text", f.what, c.kind) // the cast would cut it
+		r.fails(c.Column, !isGuess, subject, "its value is too long for "+c.kind) // the cast would cut it
 	case c.written: // only older nodes need the formula
 	case a.yes || a.no:
 		list := make([]string, len(all))

@@ -22,9 +22,9 @@ func (r *review) checks(ctx context.Context) {
 		}
 		switch a := accepts("bool_and", ordinary); {
 		case a.mistake != nil:
-			r.harm(check, "would make inserts fail: %s; correct its expr", a.mistake.Message)
+			r.fails(check, a.certain, "has an expr that", a.mistake.Message)
 		case !a.no:
-		case accepts("bool_or", ordinary).no && accepts("bool_or", varied).no && !mentions([]string{check.Expr}, namesInRows...):
+		case !r.isGuess(check.Expr) && accepts("bool_or", ordinary).no && accepts("bool_or", varied).no:
 			r.harm(check, "rejects every row that nodes write; correct its expr, or remove it")
 		default:
 			r.caution(check, "rejects some rows that nodes can write, and those prices will be missing; "+
@@ -79,7 +79,7 @@ func (r *review) index(ctx context.Context, index *schema.Index, unique bool) {
 	key := strings.Join(parts, ", ")
 	from := " FROM " + r.stored(ordinary) + " WHERE " + where
 	if a := r.ask(ctx, "SELECT sum(num_nulls("+key+")) = 0"+from, key, where); a.mistake != nil {
-		r.harm(index, "is invalid: %s; correct it", a.mistake.Message)
+		r.fails(index, a.certain, "has an expression that", a.mistake.Message)
 		return
 	}
 	if !unique {

@@ -1,7 +1,9 @@
 // Package review checks the prices table of schema.hcl against the rows that nodes write.
 //
 // Postgres evaluates each type, expression and key on sample rows, in a read-only SELECT. That needs no table and no
-// privilege, takes no lock, fires no trigger, and tells which object is at fault.
+// privilege, fires no trigger, and tells which object is at fault.
+//
+// The samples only guess at the user's network. So a failure is harmful only if every network would suffer it.
 package review
 
 import (
@@ -32,14 +34,18 @@ type review struct {
 	file *schemafile.File
 
 	steps    []step   // turn a node's row into a stored row
-	unknown  []string // the columns whose values the samples don't predict
+	unknown  []string // the columns that the samples don't have
+	guessed  []string // the columns and SQL words whose values are different in the user's network
 	problems []Problem
 	err      error // the first failure, after which the results are meaningless
 }
 
 // Prices returns the problems of the file's prices table. It changes nothing.
 func Prices(ctx context.Context, tx *sql.Tx, file *schemafile.File) ([]Problem, error) {
-	r := review{tx: tx, file: file}
+	r := review{tx: tx, file: file, guessed: []string{
+		"network", "pair", "first_signer", "round_time", "observed_time", "lastsigned_time", "now",
+		"select", "current_setting", "current_user", "session_user",
+	}}
 	const storedColumns = `SELECT string_agg(attname, E'\n') FROM pg_attribute
 		WHERE attrelid = to_regclass(quote_ident(current_schema()) || '.prices') AND attnum > 0`
 	var stored sql.NullString
@@ -63,19 +69,36 @@ func Prices(ctx context.Context, tx *sql.Tx, file *schemafile.File) ([]Problem, 
 	return r.problems, nil
 }
 
+func (r *review) report(object any, harmful bool, text string) {
+	r.problems = append(r.problems, Problem{object, r.file.Describe(object) + " " + text, harmful})
+}
+
 func (r *review) harm(object any, format string, arguments ...any) {
-	r.problems = append(r.problems, Problem{object, r.file.Describe(object) + " " + fmt.Sprintf(format, arguments...), true})
+	r.report(object, true, fmt.Sprintf(format, arguments...))
 }
 
 func (r *review) caution(object any, format string, arguments ...any) {
-	r.harm(object, format, arguments...)
-	r.problems[len(r.problems)-1].Harmful = false
+	r.report(object, false, fmt.Sprintf(format, arguments...))
 }
+
+// fails reports that an object can't take a sample row. subject continues the object's name, as in "has a fill that".
+func (r *review) fails(object any, certain bool, subject, reason string) {
+	if certain {
+		r.harm(object, "%s would make inserts fail: %s; correct it", subject, reason)
+	} else {
+		r.caution(object, "%s fails for a sample row: %s; nodes can't store such rows, so make sure that your network has none",
+			subject, reason)
+	}
+}
+
+// isGuess reports whether the value of some SQL may be different in the user's network.
+func (r *review) isGuess(fromFile ...string) bool { return mentions(fromFile, r.guessed...) }
 
 // answer is the result of a query for a boolean. With all of its fields empty, the query proved nothing.
 type answer struct {
 	yes, no bool
 	mistake *pgconn.PgError // an error that the file's SQL caused
+	certain bool            // the user's rows would cause it too
 }
 
 // ask runs a query that contains the given SQL from the file.
@@ -83,7 +106,8 @@ func (r *review) ask(ctx context.Context, query string, fromFile ...string) answ
 	if r.err != nil || mentions(fromFile, r.unknown...) {
 		return answer{}
 	}
-	if _, r.err = r.tx.ExecContext(ctx, "SAVEPOINT review; SET LOCAL transaction_read_only = on"); r.err != nil {
+	const begin = "SAVEPOINT review; SET LOCAL transaction_read_only = on; SET LOCAL statement_timeout = '10s'"
+	if _, r.err = r.tx.ExecContext(ctx, begin); r.err != nil {
 		return answer{}
 	}
 	var result sql.NullBool
@@ -95,7 +119,7 @@ func (r *review) ask(ctx context.Context, query string, fromFile ...string) answ
 	}
 	_, r.err = r.tx.ExecContext(ctx, "ROLLBACK TO review; RELEASE review")
 	if rejected && isMistake(failure, fromFile) {
-		return answer{mistake: failure}
+		return answer{mistake: failure, certain: r.isCertain(failure, fromFile)}
 	}
 	return answer{yes: result.Valid && result.Bool, no: result.Valid && !result.Bool}
 }
@@ -111,6 +135,18 @@ func isMistake(failure *pgconn.PgError, fromFile []string) bool {
 	}
 	// Bad data, a domain's constraint, invalid SQL, or an error that a function raises.
 	return slices.Contains([]string{"22", "23", "42", "P0"}, failure.Code[:2])
+}
+
+// isCertain reports whether a mistake is independent of the network.
+func (r *review) isCertain(mistake *pgconn.PgError, fromFile []string) bool {
+	const outOfRange = "22003" // depends on the size of the prices
+	switch mistake.Code[:2] {
+	case "42":
+		return !mentions(fromFile, "current_setting") // the nodes' role may have the setting
+	case "22":
+		return mistake.Code != outOfRange && !r.isGuess(fromFile...)
+	}
+	return false
 }
 
 // mentions reports whether any of the SQL contains one of the names as a word.

@@ -6,17 +6,18 @@ import "fmt"
 const (
 	// ordinary is what any network signs: a price that repeats, two pairs in one round, members that agree exactly and
 	// others that don't, and a price with every decimal that the signature covers.
-	ordinary = `SELECT n, 'gossip-price', pair, price, spread, members, date_trunc('minute', now()) - age::interval FROM (VALUES
-		(1, 'ETH-USD', 3192.43, 0, 3, '10 minutes'),
-		(2, 'ETH-USD', 3192.43, 0, 3, '0 minutes'),
-		(3, 'BTC-USD', 97000.123456789012345678, 0.5, 4, '0 minutes')
-	) rounds (n, pair, price, spread, members, age)`
+	ordinary = `SELECT n, 'n', pair, price, spread, members, date_trunc('hour', now() - interval '10 minutes') + minute::interval
+	FROM (VALUES
+		(1, 'ETH-USD', 3192.43, 0, 3, '0 minutes'),
+		(2, 'ETH-USD', 3192.43, 0, 3, '10 minutes'),
+		(3, 'SOL-USD', 150.123456789012345678, 0.5, 4, '10 minutes')
+	) rounds (n, pair, price, spread, members, minute)`
 
-	// varied covers the prices, sizes and round lengths of different networks.
-	varied = `SELECT row_number() OVER (), 'gossip-price', 'ETH-USD', price, trim_scale(trunc(price / 1000, 6) * apart), members,
-		date_trunc(unit, now())
+	// varied covers the prices and sizes of different networks.
+	varied = `SELECT row_number() OVER (), 'n', 'ETH-USD', price, trim_scale(trunc(price / 1000, 6) * apart), members,
+		date_trunc('minute', now())
 	FROM generate_series(-32, 32) step, trim_scale(round(10 ^ (step / 4.0), 8)) price, generate_series(0, 1) apart,
-		unnest('{1, 4, 7, 31}'::int[]) members, unnest('{second, day}'::text[]) unit`
+		unnest('{1, 4, 7, 31}'::int[]) members`
 
 	// largest has the longest names and the highest price that nodes accept.
 	largest = `SELECT 1, repeat('n', 32), repeat('A', 12) || '-' || repeat('B', 12), 99999999999999999999.999999999999999999, 0, 31,
@@ -26,7 +27,7 @@ const (
 // nodeRows turns samples into the columns that every node version writes, and created_time. The times that no
 // signature covers have whole seconds, because rounding them does no harm.
 const nodeRows = `SELECT '0x' || md5(n::text) || md5(n::text) AS id, network::text, pair::text, price,
-	'0x70997970C51812dc3A010C7d01b50e0d17dc79C8'::text AS first_signer,
+	'0x' || lpad('1', 40, '0') AS first_signer,
 	(SELECT jsonb_agg(jsonb_build_object('signer', '0x' || lpad(member::text, 40, '0'),
 		'signature', '0x' || repeat(md5(n::text), 4) || '1b')) FROM generate_series(1, members) member) AS sign_data,
 	CASE n WHEN 1 THEN '[]' ELSE jsonb_build_array('0x' || repeat(md5(n::text), 2)) END AS proof,
@@ -34,9 +35,6 @@ const nodeRows = `SELECT '0x' || md5(n::text) || md5(n::text) AS id, network::te
 	round_time + interval '0.123 seconds' AS observed_time, round_time + interval '1 second' AS lastsigned_time,
 	date_trunc('second', now()) AS created_time
 FROM (%s) samples (n, network, pair, price, spread, members, round_time)`
-
-// namesInRows are the columns whose values differ in every network, so that no sample stands for them.
-var namesInRows = []string{"network", "pair", "first_signer"}
 
 // step is a stage of an insert: a select list over the row, which its SQL knows by the name alias.
 type step struct{ list, alias string }
