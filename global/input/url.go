@@ -141,8 +141,9 @@ func parseURL(text, want string) (*url.URL, error) {
 	}
 }
 
-// SplitURL is like url.Parse, but also accepts a Postgres URL with several hosts, such as [::1]:5432,db2.
-// Host then contains the whole list. Errors quote the URL, so they may reveal a password.
+// SplitURL is like url.Parse, but also accepts a Postgres URL with several hosts, such as [::1]:5432,db2, or
+// with a socket's directory, such as %2Ftmp. Host contains the whole list. Errors quote the URL, so they may reveal a
+// password.
 func SplitURL(text string) (*url.URL, error) {
 	parts := postgresParts.FindStringSubmatch(text)
 	if parts == nil {
@@ -151,6 +152,14 @@ func SplitURL(text string) (*url.URL, error) {
 	before, list, after := parts[1], parts[2], parts[3]
 	var hosts []string
 	for host := range strings.SplitSeq(list, ",") {
+		if strings.HasPrefix(strings.ToUpper(host), "%2F") { // a socket's directory, which net/url rejects
+			socket, err := url.PathUnescape(host)
+			if err != nil {
+				return nil, err
+			}
+			hosts = append(hosts, socket)
+			continue
+		}
 		one, err := url.Parse("postgres://" + host)
 		if err != nil {
 			return nil, err
