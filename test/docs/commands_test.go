@@ -23,8 +23,9 @@ func blocksNotRunByScripts() map[string]string {
 		"nginx -t":                           "needs systemd as PID 1; test/public starts nginx directly",
 		"gossip-price prices --url https://": "needs a public host; test/public runs it through nginx",
 
-		"CREATE FUNCTION notify_price":                                           "TestNotifyRecipeAnnouncesEachRowOnce runs it",
-		"gossip-price mirror --from sqlite:":                                     "TestMoveRecipeKeepsEveryRow runs it",
+		"  column \"spread\"":                "TestGuideExampleIsAccepted reads it",
+		"CREATE FUNCTION notify_price":       "TestNotifyRecipeAnnouncesEachRowOnce runs it",
+		"gossip-price mirror --from sqlite:": "TestMoveRecipeKeepsEveryRow runs it",
 		"curl -fsS 'http://127.0.0.1:9000/v1/prices/latest?pair=BTC-USD&at=now'": "TestRetireRecipeKeepsHistory runs it",
 
 		"gossip-price org new acme --members members.txt --preset": "consortium.sh runs it with a feeds file",
