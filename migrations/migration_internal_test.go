@@ -61,6 +61,7 @@ func TestLockIsAwaitedOnlyAsLongAsQueriesTake(t *testing.T) {
 	}{
 		"short backup":        {[]session{{0, 20 * second}}, true, 25 * second, briefWait},
 		"long backup":         {[]session{{0, time.Hour}}, false, 70 * second, briefWait},
+		"staggered backups":   {[]session{{0, 40 * second}, {20 * second, time.Hour}}, false, 80 * second, longestWait},
 		"busy table":          {queries, true, 20 * second, 6 * second},
 		"busy, then a backup": {append([]session{{5 * second, time.Hour}}, queries...), false, 70 * second, 12 * second},
 	} {
