@@ -58,6 +58,24 @@ func (m *migration) fillTable(ctx context.Context, table *schema.Table, added []
 		"ALTER TABLE "+name+" "+strings.Join(columns, ", "), "ALTER TABLE "+name+" "+strings.Join(values, ", "))
 }
 
+// fillTrigger returns the name of a fill's trigger and of its function.
+func fillTrigger(f *schemafile.Fill) string { return f.Table.Name + "_fill_" + f.Column.Name }
+
+// fillSQL returns the statements that fill a column in new rows.
+func fillSQL(f *schemafile.Fill) (createFunction, createTrigger string) {
+	table := pgx.Identifier{f.Table.Schema.Name, f.Table.Name}.Sanitize()
+	function := pgx.Identifier{f.Table.Schema.Name, fillTrigger(f)}.Sanitize()
+	column := pgx.Identifier{f.Column.Name}.Sanitize()
+	// Expressions in schema.hcl refer to columns without the "NEW." prefix, so the function evaluates them in
+	// a SELECT over the new row.
+	createFunction = fmt.Sprintf("CREATE OR REPLACE FUNCTION %s() RETURNS trigger LANGUAGE plpgsql AS $fill$\n"+
+		"BEGIN\n  SELECT (%s) INTO NEW.%s FROM (SELECT NEW.*) AS new_row;\n  RETURN NEW;\nEND $fill$",
+		function, f.Expression, column)
+	createTrigger = fmt.Sprintf("CREATE TRIGGER %s BEFORE INSERT ON %s FOR EACH ROW WHEN (NEW.%s IS NULL) "+
+		"EXECUTE FUNCTION %s()", pgx.Identifier{fillTrigger(f)}.Sanitize(), table, column, function)
+	return createFunction, createTrigger
+}
+
 // fillExpression finds the expression in the body of a trigger function that fillInserts created.
 var fillExpression = regexp.MustCompile(`(?s)SELECT \((.*)\) INTO NEW\.`)
 
@@ -67,32 +85,24 @@ func (m *migration) fillInserts(ctx context.Context, schemaName string) error {
 	const query = `SELECT prosrc FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
 		WHERE tgrelid = $1::regclass AND tgname = $2`
 	for _, f := range m.file.Fills {
-		if m.harmful(f.Column) { // the column exists, or else it would have been refused
-			continue
-		}
-		trigger := f.Table.Name + "_fill_" + f.Column.Name
-		table := pgx.Identifier{schemaName, f.Table.Name}.Sanitize()
-		function := pgx.Identifier{schemaName, trigger}.Sanitize()
-		column := pgx.Identifier{f.Column.Name}.Sanitize()
-		// Expressions in schema.hcl refer to columns without the "NEW." prefix, so the function evaluates them in
-		// a SELECT over the new row.
-		createFunction := fmt.Sprintf("CREATE OR REPLACE FUNCTION %s() RETURNS trigger LANGUAGE plpgsql AS $fill$\n"+
-			"BEGIN\n  SELECT (%s) INTO NEW.%s FROM (SELECT NEW.*) AS new_row;\n  RETURN NEW;\nEND $fill$",
-			function, f.Expression, column)
-		createTrigger := fmt.Sprintf("CREATE TRIGGER %s BEFORE INSERT ON %s FOR EACH ROW WHEN (NEW.%s IS NULL) "+
-			"EXECUTE FUNCTION %s()", pgx.Identifier{trigger}.Sanitize(), table, column, function)
+		trigger, table := fillTrigger(&f), pgx.Identifier{schemaName, f.Table.Name}.Sanitize()
+		createFunction, createTrigger := fillSQL(&f)
 		bodies, err := m.queryStrings(ctx, query, table, trigger)
 		if err != nil {
 			return fmt.Errorf("look up trigger %s: %w", trigger, err)
 		}
 		if len(bodies) == 0 {
+			if err := m.admit(f.Column); err != nil {
+				return err
+			}
 			if err := m.runAll(ctx, createFunction, createTrigger); err != nil {
 				return err
 			}
 			continue
 		}
 		s := m.speller(schemaName, f.Table.Name)
-		if stored := fillExpression.FindStringSubmatch(bodies[0]); len(stored) > 1 && !s.same(ctx, stored[1], f.Expression) {
+		stored := fillExpression.FindStringSubmatch(bodies[0])
+		if len(stored) > 1 && !s.same(ctx, stored[1], f.Expression) && m.admit(f.Column) == nil {
 			m.warnIgnored("the fill of column "+f.Column.Name+" of table "+f.Table.Name, createFunction)
 		}
 		if s.err != nil {

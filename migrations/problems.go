@@ -18,15 +18,17 @@ import (
 // otherwise warns about their lesser problems.
 func (m *migration) admit(objects ...any) error {
 	var harms []string
-	for _, p := range m.problems {
+	m.problems = slices.DeleteFunc(m.problems, func(p review.Problem) (reported bool) {
 		switch {
 		case !slices.Contains(objects, p.Object):
 		case p.Harmful:
 			harms = append(harms, p.Text)
 		default:
 			m.note(p.Text)
+			return true
 		}
-	}
+		return false
+	})
 	if len(harms) == 0 {
 		return nil
 	}
@@ -39,7 +41,8 @@ func (m *migration) harmful(object any) bool {
 	return slices.ContainsFunc(m.problems, func(p review.Problem) bool { return p.Harmful && p.Object == object })
 }
 
-// admitOptional is admit for an object that the migration can do without. It returns the harm only once.
+// admitOptional is like admit, for an index that the migration can skip. It removes the index's problems, so that they
+// aren't reported twice.
 func (m *migration) admitOptional(object any) (harm error) {
 	m.problems = slices.DeleteFunc(m.problems, func(p review.Problem) bool {
 		switch {

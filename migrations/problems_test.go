@@ -54,6 +54,9 @@ func harmfulAdditions() []harmfulEdit {
 		{newColumn(`type = varchar(3);fill = sql("id")`), "too long"},
 		{newColumn(`type = int;fill = sql("price > 1")`), "invalid input syntax"},
 		{newColumn(`type = int;as = "id::int"`), "generation expression…invalid input syntax"},
+		{newColumn(`type = timestamptz;fill = sql("date_trunc('hourly', round_time)")`), "hourly"},
+		{newColumn(`type = int;fill = sql("extract(epoch from observed_time) * 1000")`), "out of range"},
+		{newColumn(`type = bigint;fill = sql("(SELECT count(*) FROM piars)")`), "piars"},
 		{newColumn(`type = text;default = sql("NULL")`), "null"},
 		{newColumn(`type = timestamptz;default = "now()"`), `sql("now()")`},
 		{newColumn(`type = date;default = sql("'today'")`), `sql("now()")`},
@@ -188,12 +191,13 @@ func TestWorkableEditIsApplied(t *testing.T) {
 		newColumn(`type = text;default = "gen_random_uuid()"`):                      1,
 		newColumn(`type = int;fill = sql("CASE pair WHEN 'ETH-USD' THEN 1 END")`):   1,
 		newColumn(`type = numeric(3, 2);fill = sql("price")`):                       1,
-		newColumn(`type = varchar(8);fill = sql("network")`):                        0,
+		newColumn(`type = varchar(8);fill = sql("network")`):                        1,
 		newColumn(`type = smallint;identity {;generated = ALWAYS;}`):                1,
 		retype("network", "text", "varchar(10)"):                                    1,
 		newCheck("round_time < '2026-01-01'"):                                       1,
 		newCheck("strpos(sign_data::text, first_signer) > 0"):                       0,
 		newCheck("pair = 'ETH-USD'"):                                                1,
+		newCheck("price < 10000"):                                                   1,
 		newCheck("price < 2"):                                                       1,
 		newUnique("column.round_time"):                                              1,
 	} {
@@ -297,22 +301,51 @@ func TestSchemaNameWithoutEffectWarns(t *testing.T) {
 	}
 }
 
+// The advice may fail on the stored values, but must then leave the table as it was.
 func TestAdviceForOwnColumnWorksOnStoredRows(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
-	for before, after := range map[string]string{
-		"type = numeric;null = true": `type = numeric;fill = sql("highest - lowest")`,
-		`type = text;default = "1"`:  "type = integer;default = 1",
+	for _, c := range []struct{ before, after, want string }{
+		{"type = integer;null = true", `type = numeric;fill = sql("price * 0.75")`, "0.75 0.75"},
+		{`type = integer;fill = sql("observers")`, `type = bigint;fill = sql("observers")`, "4 4"},
+		{`type = text;default = "1"`, "type = integer;default = 2", "1 2"},
+		{`type = text;default = "none"`, "type = integer;default = 2", "none none"},
 	} {
 		o := migrations.Options{DatabaseURL: server.Database(t)}
-		schema, _ := newColumn(before).apply(t)
+		schema, _ := newColumn(c.before).apply(t)
 		runSchema(t, o, schema)
 		insert(t, o.DatabaseURL)
-		schema, _ = newColumn(after).apply(t)
+		schema, _ = newColumn(c.after).apply(t)
 		_, warnings := runSchema(t, o, schema)
 		_, advice, _ := strings.Cut(strings.Join(warnings, ""), "\n")
-		do(t, o.DatabaseURL, advice)
-		wantSettled(t, o.DatabaseURL, schema)
+		if !strings.HasPrefix(advice, "BEGIN;") {
+			t.Errorf("%+v: advised %q, want a transaction", c, advice)
+		}
+		if _, err := try(t, o.DatabaseURL, advice); err == nil {
+			wantSettled(t, o.DatabaseURL, schema)
+		}
+		do(t, o.DatabaseURL, newRow("'2'"))
+		if got := queryValue(t, o.DatabaseURL, "SELECT string_agg(mine::text, ' ' ORDER BY id) FROM prices"); got != c.want {
+			t.Errorf("%+v: the values are %s after %s", c, got, advice)
+		}
+	}
+}
+
+func TestFillOfExistingColumnIsReviewed(t *testing.T) {
+	t.Parallel()
+	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
+	schema, _ := newColumn("type = bigint;null = true").apply(t)
+	runSchema(t, o, schema)
+	schema, line := newColumn(`type = bigint;fill = sql("lowst")`).apply(t)
+	if _, err := migrations.RunSchema(t.Context(), o, schema); !message.Mentions(fmt.Sprint(err), line+"…lowst") {
+		t.Errorf("a misspelled fill: got %v, want an error with %s", err, line)
+	}
+	do(t, o.DatabaseURL, "ALTER TABLE prices DROP mine")
+	schema, _ = newColumn(`type = bigint;fill = sql("price * 1e8")`).apply(t)
+	runSchema(t, o, schema)
+	_, warnings := runSchema(t, o, strings.Replace(schema, "1e8", "1e18", 1))
+	if len(warnings) != 2 || !message.Mentions(warnings[0], line+"…out of range") {
+		t.Errorf("a changed fill: warned %q, want the overflow and then the SQL", warnings)
 	}
 }
 

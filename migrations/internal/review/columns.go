@@ -132,9 +132,11 @@ func (r *review) usableType(ctx context.Context, c column) bool {
 	if !exists.yes || !c.sampled {
 		return exists.yes
 	}
-	// Unlike a cast to text, concat keeps the padding of char(n).
+	// Unlike a cast to text, concat keeps the padding of char(n). A type that is merely too small for the
+	// default network's name or for BTC is left to the test with the largest values.
+	const query = "SELECT %s = %s AND bool_and(concat(%s::%s)::%s = %[3]s) FROM %[6]s prices WHERE network <> 'gossip-price'"
 	keeps := func(samples string) answer {
-		return r.ask(ctx, fmt.Sprintf("SELECT %s = %s AND bool_and(concat(%s::%s)::%s = %[3]s) FROM %[6]s prices",
+		return r.ask(ctx, fmt.Sprintf(query,
 			category(c.kind), category(c.nodeType), c.quoted, c.kind, c.nodeType, rows(samples)))
 	}
 	if a := keeps(ordinary); a.no || a.mistake != nil {
@@ -190,20 +192,20 @@ func (r *review) compute(ctx context.Context, all []column, c column, f formula)
 	}
 	a := forAll("num_nulls(" + assigned + ") = 0")
 	text, isText := c.Type.Type.(*schema.StringType)
-	subject, isGuess := "has a "+f.what+" that", r.isGuess(f.fromFile)
-	if isGuess {
-		r.guessed = append(r.guessed, c.Name)
+	part, isSpecific := "has a "+f.what+" that", r.isSpecific(f.fromFile)
+	if isSpecific {
+		r.specific = append(r.specific, c.Name)
 	}
 	if mentions([]string{f.fromFile}, "select", "nextval") {
-		r.caution(c.Column, "%s runs with the nodes' privileges; grant their roles access to the table or sequence in it", subject)
+		r.caution(c.Column, "%s runs with the nodes' privileges; if it uses a table or a sequence, grant their roles access", part)
 	}
 	switch {
 	case a.mistake != nil:
-		r.fails(c.Column, a.certain, subject, a.mistake.Message)
+		r.fails(c.Column, a.certain, part, a.mistake.Message)
 	case a.no && !c.Type.Null:
-		r.fails(c.Column, !isGuess, subject, "its value can be null, so it needs coalesce")
+		r.fails(c.Column, !isSpecific, part, "its value is null without coalesce")
 	case isText && text.Size > 0 && forAll(fmt.Sprintf("length(rtrim(%s::text)) <= %d", group(f.sql), text.Size)).no:
-		r.fails(c.Column, !isGuess, subject, "its value is too long for "+c.kind) // the cast would cut it
+		r.fails(c.Column, !isSpecific, part, "its value is too long for "+c.kind) // the cast would cut it
 	case c.written: // only older nodes need the formula
 	case a.yes || a.no:
 		list := make([]string, len(all))

@@ -24,7 +24,7 @@ func (r *review) checks(ctx context.Context) {
 		case a.mistake != nil:
 			r.fails(check, a.certain, "has an expr that", a.mistake.Message)
 		case !a.no:
-		case !r.isGuess(check.Expr) && accepts("bool_or", ordinary).no && accepts("bool_or", varied).no:
+		case !r.isSpecific(check.Expr) && accepts("bool_or", ordinary).no && accepts("bool_or", varied).no:
 			r.harm(check, "rejects every row that nodes write; correct its expr, or remove it")
 		default:
 			r.caution(check, "rejects some rows that nodes can write, and those prices will be missing; "+

@@ -3,7 +3,7 @@
 // Postgres evaluates each type, expression and key on sample rows, in a read-only SELECT. That needs no table and no
 // privilege, fires no trigger, and tells which object is at fault.
 //
-// The samples only guess at the user's network. So a failure is harmful only if every network would suffer it.
+// The samples only guess at the user's network. So a failure counts as harmful only if it would occur in every network.
 package review
 
 import (
@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
@@ -29,23 +30,27 @@ type Problem struct {
 	Harmful bool
 }
 
+// The samples can't predict the values of these columns and SQL words. Those with a fixed form may still decide a
+// condition differently, but SQL that can't process the samples can't process any other value either.
+var (
+	freeForm  = []string{"network", "pair", "select", "current_setting", "current_user", "session_user"}
+	fixedForm = []string{"first_signer", "round_time", "observed_time", "lastsigned_time", "now"}
+)
+
 type review struct {
 	tx   *sql.Tx
 	file *schemafile.File
 
 	steps    []step   // turn a node's row into a stored row
 	unknown  []string // the columns that the samples don't have
-	guessed  []string // the columns and SQL words whose values are different in the user's network
+	specific []string // the columns and SQL words whose values may be different in the user's network
 	problems []Problem
 	err      error // the first failure, after which the results are meaningless
 }
 
 // Prices returns the problems of the file's prices table. It changes nothing.
 func Prices(ctx context.Context, tx *sql.Tx, file *schemafile.File) ([]Problem, error) {
-	r := review{tx: tx, file: file, guessed: []string{
-		"network", "pair", "first_signer", "round_time", "observed_time", "lastsigned_time", "now",
-		"select", "current_setting", "current_user", "session_user",
-	}}
+	r := review{tx: tx, file: file, specific: slices.Concat(freeForm, fixedForm)}
 	const storedColumns = `SELECT string_agg(attname, E'\n') FROM pg_attribute
 		WHERE attrelid = to_regclass(quote_ident(current_schema()) || '.prices') AND attnum > 0`
 	var stored sql.NullString
@@ -81,18 +86,18 @@ func (r *review) caution(object any, format string, arguments ...any) {
 	r.report(object, false, fmt.Sprintf(format, arguments...))
 }
 
-// fails reports that an object can't take a sample row. subject continues the object's name, as in "has a fill that".
-func (r *review) fails(object any, certain bool, subject, reason string) {
+// fails reports that an insert of a sample row would fail. part says what is at fault, such as "has a fill that".
+func (r *review) fails(object any, certain bool, part, reason string) {
 	if certain {
-		r.harm(object, "%s would make inserts fail: %s; correct it", subject, reason)
+		r.harm(object, "%s would make inserts fail: %s; correct it", part, reason)
 	} else {
-		r.caution(object, "%s fails for a sample row: %s; nodes can't store such rows, so make sure that your network has none",
-			subject, reason)
+		r.caution(object, "%s fails for a sample price of ETH-USD, SOL-USD or BTC-USD: %s; "+
+			"correct it, unless your network's rows can't cause that", part, reason)
 	}
 }
 
-// isGuess reports whether the value of some SQL may be different in the user's network.
-func (r *review) isGuess(fromFile ...string) bool { return mentions(fromFile, r.guessed...) }
+// isSpecific reports whether the value of some SQL may be different in the user's network.
+func (r *review) isSpecific(fromFile ...string) bool { return mentions(fromFile, r.specific...) }
 
 // answer is the result of a query for a boolean. With all of its fields empty, the query proved nothing.
 type answer struct {
@@ -118,35 +123,36 @@ func (r *review) ask(ctx context.Context, query string, fromFile ...string) answ
 		return answer{}
 	}
 	_, r.err = r.tx.ExecContext(ctx, "ROLLBACK TO review; RELEASE review")
-	if rejected && isMistake(failure, fromFile) {
-		return answer{mistake: failure, certain: r.isCertain(failure, fromFile)}
+	if rejected && r.isMistake(failure, fromFile) {
+		return answer{mistake: failure, certain: isCertain(failure, fromFile)}
 	}
 	return answer{yes: result.Valid && result.Bool, no: result.Valid && !result.Bool}
 }
 
 // isMistake reports whether an insert would fail with this error too. Other errors come from the circumstances, such as
 // a call to nextval in a read-only query.
-func isMistake(failure *pgconn.PgError, fromFile []string) bool {
+func (r *review) isMistake(failure *pgconn.PgError, fromFile []string) bool {
 	switch failure.Code {
 	case "42501": // insufficient privilege
 		return false
-	case "42P01": // undefined table: the migration may create the one in a subquery
-		return !mentions(fromFile, "select", "nextval")
+	case "42P01": // undefined table, which the migration may be about to create
+		isQueried := func(t *schema.Table) bool { return mentions(fromFile, "select") && mentions(fromFile, t.Name) }
+		return !slices.ContainsFunc(r.file.Schema.Tables, isQueried) && !mentions(fromFile, "nextval")
 	}
 	// Bad data, a domain's constraint, invalid SQL, or an error that a function raises.
 	return slices.Contains([]string{"22", "23", "42", "P0"}, failure.Code[:2])
 }
 
 // isCertain reports whether a mistake is independent of the network.
-func (r *review) isCertain(mistake *pgconn.PgError, fromFile []string) bool {
-	const outOfRange = "22003" // depends on the size of the prices
-	switch mistake.Code[:2] {
-	case "42":
+func isCertain(mistake *pgconn.PgError, fromFile []string) bool {
+	switch class := mistake.Code[:2]; {
+	case class == "42", mistake.Code == "22023": // invalid SQL, or an invalid argument such as a time zone
 		return !mentions(fromFile, "current_setting") // the nodes' role may have the setting
-	case "22":
-		return mistake.Code != outOfRange && !r.isGuess(fromFile...)
+	case mistake.Code == "22003" && mentions(fromFile, "price", "lowest", "highest"): // out of range
+		return false
+	default:
+		return class == "22" && !mentions(fromFile, freeForm...)
 	}
-	return false
 }
 
 // mentions reports whether any of the SQL contains one of the names as a word.

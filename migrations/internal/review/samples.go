@@ -6,12 +6,13 @@ import "fmt"
 const (
 	// ordinary is what any network signs: a price that repeats, two pairs in one round, members that agree exactly and
 	// others that don't, and a price with every decimal that the signature covers.
-	ordinary = `SELECT n, 'n', pair, price, spread, members, date_trunc('hour', now() - interval '10 minutes') + minute::interval
+	ordinary = `SELECT n, network, pair, price, spread, members, date_trunc('hour', now() - interval '10 minutes') + minute::interval
 	FROM (VALUES
-		(1, 'ETH-USD', 3192.43, 0, 3, '0 minutes'),
-		(2, 'ETH-USD', 3192.43, 0, 3, '10 minutes'),
-		(3, 'SOL-USD', 150.123456789012345678, 0.5, 4, '10 minutes')
-	) rounds (n, pair, price, spread, members, minute)`
+		(1, 'n', 'ETH-USD', 3192.43, 0, 3, '0 minutes'),
+		(2, 'n', 'ETH-USD', 3192.43, 0, 3, '10 minutes'),
+		(3, 'n', 'SOL-USD', 150.123456789012345678, 0.5, 4, '10 minutes'),
+		(4, 'gossip-price', 'BTC-USD', 97000.5, 12, 4, '10 minutes')
+	) rounds (n, network, pair, price, spread, members, minute)`
 
 	// varied covers the prices and sizes of different networks.
 	varied = `SELECT row_number() OVER (), 'n', 'ETH-USD', price, trim_scale(trunc(price / 1000, 6) * apart), members,
