@@ -42,7 +42,7 @@ func storeRules() []Rule {
 		Worst:    Failing,
 		evaluate: checkBacklog,
 		Meaning:  "Signed prices are reaching the database late. They stay in the journal until then.",
-		Remedy:   "Check the database's load and locks.",
+		Remedy:   "Check the database's load and locks, and your own unique indexes and triggers on prices.",
 	}, {
 		Name:     "history",
 		Worst:    Warning,

@@ -21,7 +21,8 @@ type slot struct {
 
 func slotOf(row *consensus.Row) slot { return slot{row.Round(), row.Pair} }
 
-const blockedReason = "an invalid row with this ID is in the database; delete that row and copy again"
+const blockedReason = "it conflicts with a stored row; if that is an invalid row with this ID, delete that row and copy again, " +
+	"and otherwise check your own unique indexes and triggers on prices"
 
 // store inserts the verified rows whose slots have no valid row yet, and counts the results.
 func (s *scan) store(ctx context.Context, batch []consensus.Row) error {
