@@ -83,11 +83,13 @@ func TestWordWithoutEffectIsReportedWithItsLine(t *testing.T) {
 func TestUnreadableSchemaIsRejectedWithItsLine(t *testing.T) {
 	t.Parallel()
 	for want, e := range map[string]edit{
-		"named prices":             {from: `table "prices" {`, to: `table "eth_prices" { # here`},
-		"needs the attribute type": {inPrices: `column "a" { # here;null = true;}`},
-		"older nodes":              {inPrices: `column "a" { # here;type = text;}`},
-		"did you mean null?":       {inPrices: `column "a" {;type = text;nul = true # here;}`},
-		`policy "a"…SQL`:           {atEnd: `policy "a" { # here;on = table.prices;}`},
+		"named prices":                {from: `table "prices" {`, to: `table "eth_prices" { # here`},
+		"needs the attribute type":    {inPrices: `column "a" { # here;null = true;}`},
+		"older nodes":                 {inPrices: `column "a" { # here;type = text;}`},
+		"identity":                    {inPrices: `column "a" {;type = text;};column "b" { # here;type = bigserial;}`},
+		"nullable…did you mean null?": {inPrices: `column "a" {;type = text;nullable = true # here;}`},
+		"did you mean null?":          {inPrices: `column "a" {;type = text;nul = true # here;}`},
+		`policy "a"…SQL`:              {atEnd: `policy "a" { # here;on = table.prices;}`},
 	} {
 		schema, line := e.apply(t)
 		if _, err := schemafile.Read([]byte(schema)); !message.Mentions(fmt.Sprint(err), line+"…"+want) {

@@ -88,7 +88,7 @@ func TestMirrorWarnsAboutNetworksThatItDidNotCopy(t *testing.T) {
 	}
 }
 
-func TestMirrorReadsExportWhoseNameLooksLikeADatabase(t *testing.T) { //nolint:paralleltest // changes the directory
+func TestMirrorReadsExportWhoseNameLooksLikeADatabase(t *testing.T) {
 	rows, signer := signedRows(t, "acme", 1)
 	t.Chdir(t.TempDir())
 	if err := os.WriteFile("sqlite:export", []byte(jsonLines(t, rows...)), 0o600); err != nil {

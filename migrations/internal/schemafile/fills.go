@@ -31,22 +31,33 @@ func (f *File) readFills(text []byte) error {
 	if err != nil {
 		return err
 	}
+	var mistakes []error // all of them, because each try needs a rebuild
 	for t, table := range f.Schema.Tables {
 		for c, column := range table.Columns {
-			switch value := asDefaults.Tables[t].Columns[c].Default; {
-			case column.Default == nil && value != nil:
-				fill, err := newFill(table, column, value)
-				if err != nil {
-					return fmt.Errorf("%s: %w", f.Describe(column), err)
-				}
-				f.Fills = append(f.Fills, fill)
-			case table == f.Prices && !AllNodesCanInsert(column):
-				return fmt.Errorf("%s would break inserts from older nodes, which omit it; "+
-					"give it fill = sql(\"..\"), a default, or null = true", f.Describe(column))
+			if err := f.readFill(table, column, asDefaults.Tables[t].Columns[c].Default); err != nil {
+				mistakes = append(mistakes, fmt.Errorf("%s: %w", f.Describe(column), err))
 			}
 		}
 	}
-	return nil
+	return errors.Join(mistakes...)
+}
+
+// readFill records a column's fill, if it has one. value is its fill or its default.
+func (f *File) readFill(table *schema.Table, column *schema.Column, value schema.Expr) error {
+	_, isSerial := column.Type.Type.(*postgres.SerialType)
+	switch {
+	case column.Default == nil && value != nil:
+		fill, err := newFill(table, column, value)
+		f.Fills = append(f.Fills, fill)
+		return err
+	case table != f.Prices || AllNodesCanInsert(column):
+		return nil
+	case isSerial:
+		return errors.New("a serial column needs a privilege that nodes don't have; " +
+			"use type = bigint, and the block identity { generated = ALWAYS }")
+	}
+	return errors.New("inserts would fail, because no node writes your own columns, and older nodes omit new ones; " +
+		"give it fill = sql(\"..\"), a default, or null = true")
 }
 
 func newFill(table *schema.Table, column *schema.Column, value schema.Expr) (Fill, error) {

@@ -85,7 +85,8 @@ func (f *File) ignore(line int, name, remedy string) {
 func remedy(word string, supported []string) string {
 	const maxTypos = 2 // swapping two letters costs two edits
 	for _, other := range supported {
-		if levenshtein.Distance(word, other, nil) <= min(maxTypos, len(other)/2) {
+		isLonger := len(other) > maxTypos && strings.HasPrefix(word, other) // such as nullable
+		if isLonger || levenshtein.Distance(word, other, nil) <= min(maxTypos, len(other)/2) {
 			return "did you mean " + other + "?"
 		}
 	}

@@ -34,8 +34,9 @@ existing object differs from the schema, migrate warns and prints the SQL that
 changes it. It fails instead if the nodes rely on it, as with the primary key or
 a column type.
 
-If you edit schema.hcl, migrate refuses to create anything that would alter,
-lose or duplicate rows, and warns about each part that has no effect.
+If you edit schema.hcl, migrate refuses to create anything that would spoil the
+rows of every network. It warns if that depends on your pairs and prices, and
+about each part that has no effect.
 
 Non-unique indexes on prices are added after the other changes are committed,
 and a failure is only a warning. A large table is indexed while inserts
@@ -87,6 +88,7 @@ security that hides rows, and months without a partition.`,
 			OnNote: func(text string) { fmt.Fprintln(&notes, "warning:", text) },
 		})
 		if err != nil {
+			fmt.Fprint(env.Stderr, notes.String()) // they may explain it
 			return err
 		}
 		if !*plan {
