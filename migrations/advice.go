@@ -51,9 +51,16 @@ func (m *migration) convertColumn(t *schema.Table, c *schema.ModifyColumn) (befo
 		}
 	}
 	f := m.file.FillOf(c.To)
+	if f != nil && c.Change.Is(schema.ChangeType) {
+		m.awaitType = append(m.awaitType, c.To)
+	}
 	if f != nil && c.From.Type.Null {
+		kind := f.Type
+		if isText {
+			kind = "text"
+		}
 		c.Change |= schema.ChangeType
-		value = fmt.Sprintf("coalesce(%s, (%s)::%s)", column+"::"+f.Type, f.Expression, f.Type)
+		value = fmt.Sprintf("coalesce(%s::%s, (%s)::%[2]s)", column, kind, f.Expression)
 	}
 	if f != nil && c.Change.Is(schema.ChangeType) {
 		createFunction, createTrigger := fillSQL(f)

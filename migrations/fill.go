@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"ariga.io/atlas/sql/schema"
@@ -85,6 +86,9 @@ func (m *migration) fillInserts(ctx context.Context, schemaName string) error {
 	const query = `SELECT prosrc FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
 		WHERE tgrelid = $1::regclass AND tgname = $2`
 	for _, f := range m.file.Fills {
+		if slices.Contains(m.awaitType, f.Column) { // the advice creates the trigger
+			continue
+		}
 		trigger, table := fillTrigger(&f), pgx.Identifier{schemaName, f.Table.Name}.Sanitize()
 		createFunction, createTrigger := fillSQL(&f)
 		bodies, err := m.queryStrings(ctx, query, table, trigger)

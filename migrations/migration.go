@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/review"
@@ -24,12 +25,13 @@ type migration struct {
 	onNote   func(text string)
 	ran      []string
 
-	indexes       []index   // those that migrateSchema left to addIndexes
-	comments      []comment // those that migrateSchema left to addComments
-	createsPrices bool      // the table is new
-	addsColumns   bool      // migrateSchema adds a column to an existing table
-	partitions    bool      // the migration converts the table to partitions
-	committed     bool      // only optional work remains
+	indexes       []index          // those that migrateSchema left to addIndexes
+	comments      []comment        // those that migrateSchema left to addComments
+	awaitType     []*schema.Column // their fill needs the type that the owner was advised to give them
+	createsPrices bool             // the table is new
+	addsColumns   bool             // migrateSchema adds a column to an existing table
+	partitions    bool             // the migration converts the table to partitions
+	committed     bool             // only optional work remains
 }
 
 // run executes and records a statement.

@@ -308,6 +308,8 @@ func TestAdviceForOwnColumnWorksOnStoredRows(t *testing.T) {
 	for _, c := range []struct{ before, after, want string }{
 		{"type = integer;null = true", `type = numeric;fill = sql("price * 0.75")`, "0.75 0.75"},
 		{`type = integer;fill = sql("observers")`, `type = bigint;fill = sql("observers")`, "4 4"},
+		{"type = integer;null = true", `type = text;fill = sql("pair")`, "A-B A-B"},
+		{`type = text;null = true;default = "too long"`, `type = varchar(3);fill = sql("'x'")`, "too long too long"},
 		{`type = text;default = "1"`, "type = integer;default = 2", "1 2"},
 		{`type = text;default = "none"`, "type = integer;default = 2", "none none"},
 	} {
@@ -317,6 +319,7 @@ func TestAdviceForOwnColumnWorksOnStoredRows(t *testing.T) {
 		insert(t, o.DatabaseURL)
 		schema, _ = newColumn(c.after).apply(t)
 		_, warnings := runSchema(t, o, schema)
+		do(t, o.DatabaseURL, "BEGIN; "+newRow("'meanwhile'")+"; ROLLBACK")
 		_, advice, _ := strings.Cut(strings.Join(warnings, ""), "\n")
 		if !strings.HasPrefix(advice, "BEGIN;") {
 			t.Errorf("%+v: advised %q, want a transaction", c, advice)
@@ -355,6 +358,9 @@ func TestEditThatDependsOnTheNetworkIsNeverRefused(t *testing.T) {
 	server := postgrestest.Start(t)
 	for _, e := range []edit{
 		newColumn(`type = sql("ours");fill = sql("pair::ours")`),
+		newColumn(`type = sql("ours");fill = sql("first_signer::ours")`),
+		newColumn(`type = int;fill = sql("CASE WHEN price < 10000 THEN 1 END")`),
+		{inPrices: `column "base" {;type = text;fill = sql("pair");};column "mine" { # here;type = sql("ours");fill = sql("base::ours");}`},
 		newColumn(`type = int;fill = sql("rank_of(price)")`),
 		newColumn(`type = text;default = sql("current_setting('app.region')")`),
 		{inPrices: `column "who" {;type = text;default = sql("current_user");};check "mine" { # here;expr = "who <> 'postgres'";}`},

@@ -199,13 +199,14 @@ func (r *review) compute(ctx context.Context, all []column, c column, f formula)
 	if mentions([]string{f.fromFile}, "select", "nextval") {
 		r.caution(c.Column, "%s runs with the nodes' privileges; if it uses a table or a sequence, grant their roles access", part)
 	}
+	certain := !isSpecific && !mentions([]string{f.fromFile}, "price")
 	switch {
 	case a.mistake != nil:
 		r.fails(c.Column, a.certain, part, a.mistake.Message)
 	case a.no && !c.Type.Null:
-		r.fails(c.Column, !isSpecific, part, "its value is null without coalesce")
+		r.fails(c.Column, certain, part, "its value is null without coalesce")
 	case isText && text.Size > 0 && forAll(fmt.Sprintf("length(rtrim(%s::text)) <= %d", group(f.sql), text.Size)).no:
-		r.fails(c.Column, !isSpecific, part, "its value is too long for "+c.kind) // the cast would cut it
+		r.fails(c.Column, certain, part, "its value is too long for "+c.kind) // the cast would cut it
 	case c.written: // only older nodes need the formula
 	case a.yes || a.no:
 		list := make([]string, len(all))

@@ -30,11 +30,11 @@ type Problem struct {
 	Harmful bool
 }
 
-// The samples can't predict the values of these columns and SQL words. Those with a fixed form may still decide a
-// condition differently, but SQL that can't process the samples can't process any other value either.
+// The samples can't predict the values of these columns and SQL words. Another time may decide a condition differently,
+// but SQL that can't process the samples' times can't process any others either.
 var (
-	freeForm  = []string{"network", "pair", "select", "current_setting", "current_user", "session_user"}
-	fixedForm = []string{"first_signer", "round_time", "observed_time", "lastsigned_time", "now"}
+	names = []string{"network", "pair", "first_signer", "select", "current_setting", "current_user", "session_user"}
+	times = []string{"round_time", "observed_time", "lastsigned_time", "now"}
 )
 
 type review struct {
@@ -50,7 +50,7 @@ type review struct {
 
 // Prices returns the problems of the file's prices table. It changes nothing.
 func Prices(ctx context.Context, tx *sql.Tx, file *schemafile.File) ([]Problem, error) {
-	r := review{tx: tx, file: file, specific: slices.Concat(freeForm, fixedForm)}
+	r := review{tx: tx, file: file, specific: slices.Concat(names, times)}
 	const storedColumns = `SELECT string_agg(attname, E'\n') FROM pg_attribute
 		WHERE attrelid = to_regclass(quote_ident(current_schema()) || '.prices') AND attnum > 0`
 	var stored sql.NullString
@@ -124,7 +124,7 @@ func (r *review) ask(ctx context.Context, query string, fromFile ...string) answ
 	}
 	_, r.err = r.tx.ExecContext(ctx, "ROLLBACK TO review; RELEASE review")
 	if rejected && r.isMistake(failure, fromFile) {
-		return answer{mistake: failure, certain: isCertain(failure, fromFile)}
+		return answer{mistake: failure, certain: r.isCertain(failure, fromFile)}
 	}
 	return answer{yes: result.Valid && result.Bool, no: result.Valid && !result.Bool}
 }
@@ -144,22 +144,23 @@ func (r *review) isMistake(failure *pgconn.PgError, fromFile []string) bool {
 }
 
 // isCertain reports whether a mistake is independent of the network.
-func isCertain(mistake *pgconn.PgError, fromFile []string) bool {
+func (r *review) isCertain(mistake *pgconn.PgError, fromFile []string) bool {
 	switch class := mistake.Code[:2]; {
 	case class == "42", mistake.Code == "22023": // invalid SQL, or an invalid argument such as a time zone
 		return !mentions(fromFile, "current_setting") // the nodes' role may have the setting
 	case mistake.Code == "22003" && mentions(fromFile, "price", "lowest", "highest"): // out of range
 		return false
 	default:
-		return class == "22" && !mentions(fromFile, freeForm...)
+		isTime := func(word string) bool { return slices.Contains(times, word) }
+		return class == "22" && !mentions(fromFile, slices.DeleteFunc(slices.Clone(r.specific), isTime)...)
 	}
 }
 
-// mentions reports whether any of the SQL contains one of the names as a word.
-func mentions(sql []string, names ...string) bool {
-	text := strings.Join(sql, " ")
-	return slices.ContainsFunc(names, func(name string) bool {
-		return regexp.MustCompile(`(?i)(^|\W)` + regexp.QuoteMeta(name) + `(\W|$)`).MatchString(text)
+// mentions reports whether any of the SQL contains one of the words.
+func mentions(fromFile []string, words ...string) bool {
+	text := strings.Join(fromFile, " ")
+	return slices.ContainsFunc(words, func(word string) bool {
+		return regexp.MustCompile(`(?i)(^|\W)` + regexp.QuoteMeta(word) + `(\W|$)`).MatchString(text)
 	})
 }
 
