@@ -34,9 +34,9 @@ existing object differs from the schema, migrate warns and prints the SQL that
 changes it. It fails instead if the nodes rely on it, as with the primary key or
 a column type.
 
-If you edit schema.hcl, migrate refuses to create anything that would spoil the
-rows of every network. It warns if that depends on your pairs and prices, and
-about each part that has no effect.
+If you edit schema.hcl, migrate rejects an edit that would alter, lose or
+duplicate rows. It only warns if the harm depends on your pairs and prices. It
+also warns about blocks and attributes that have no effect.
 
 Non-unique indexes on prices are added after the other changes are committed,
 and a failure is only a warning. A large table is indexed while inserts
