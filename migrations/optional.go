@@ -139,8 +139,11 @@ func indexRemedy(i index, err error) string {
 	if i.harm != nil || grants.Denied(err) { // the error has its own
 		return ""
 	}
-	// The classes are: unsupported feature, bad data, invalid SQL, and a limit such as the size of an entry.
-	if failure, is := errors.AsType[*pgconn.PgError](err); is && slices.Contains([]string{"0A", "22", "42", "54"}, failure.Code[:2]) {
+	switch failure, is := errors.AsType[*pgconn.PgError](err); {
+	case !is:
+	case failure.Code == "42P07": // duplicate relation
+		return "; to add it, rename the other table or index with that name, and run migrate again"
+	case slices.Contains([]string{"0A", "22", "42", "54"}, failure.Code[:2]): // unsupported, bad data, invalid SQL, too large
 		return "; to add it, correct " + i.place
 	}
 	return "; to finish it, run migrate again, without --partition or --decimals, when no long transaction such as pg_dump is open"
