@@ -4,7 +4,6 @@ pragma solidity ^0.8.24;
 import {Ownable, Ownable2Step} from "@openzeppelin/contracts/access/Ownable2Step.sol";
 import {Hashes} from "@openzeppelin/contracts/utils/cryptography/Hashes.sol";
 import {MerkleProof} from "@openzeppelin/contracts/utils/cryptography/MerkleProof.sol";
-import {MessageHashUtils} from "@openzeppelin/contracts/utils/cryptography/MessageHashUtils.sol";
 
 import {History} from "./History.sol";
 import {IGossipPrice} from "./IGossipPrice.sol";
@@ -20,6 +19,8 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     using Terms for Term;
     using Terms for Term[];
 
+    /// @dev The domain deliberately has no chain ID, so that one signed price is valid on every chain.
+    bytes32 private constant DOMAIN = keccak256("EIP712Domain(string name,string version,bytes32 salt)");
     bytes32 private constant PRICE =
         keccak256("Price(string pair,uint256 price,uint64 round,uint64 observedAt,address proposer)");
     bytes32 private constant PRICES = keccak256("Prices(bytes32 root)");
@@ -41,6 +42,9 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
 
     mapping(bytes32 pairHash => History.Ring) private _rings;
 
+    /// @dev Never thrown. It is part of the ABI so that programs that name it still compile.
+    error ERC5267ExtensionsNotSupported();
+
     /// @param network_ The network's name (its GP_NETWORK). It cannot be changed later.
     /// @param signers See `configure`.
     /// @param quorum See `configure`.
@@ -50,11 +54,8 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         Ownable(owner)
     {
         network = network_;
-        // 0x13 selects the name, version and salt fields. The domain deliberately has no chain ID, so that
-        // one signed price is valid on every chain.
-        _domain = MessageHashUtils.toDomainSeparator(
-            0x13, keccak256("gossip-price"), keccak256("2"), 0, address(0), keccak256(bytes(network_))
-        );
+        bytes32 salt = keccak256(bytes(network_));
+        _domain = keccak256(abi.encode(DOMAIN, keccak256("gossip-price"), keccak256("2"), salt));
         _configure(signers, quorum, maxAge);
     }
 
@@ -266,8 +267,17 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         return _digest(keccak256(row));
     }
 
-    function _digest(bytes32 structHash) private view returns (bytes32) {
-        return MessageHashUtils.toTypedDataHash(_domain, structHash);
+    /// @dev Returns the EIP-712 digest. OpenZeppelin's MessageHashUtils compiles only for Cancun, and
+    /// abi.encodePacked would cost about 140 more gas per digest.
+    function _digest(bytes32 structHash) private view returns (bytes32 digest) {
+        bytes32 domain = _domain;
+        assembly ("memory-safe") {
+            let message := mload(0x40)
+            mstore(message, hex"1901")
+            mstore(add(message, 2), domain)
+            mstore(add(message, 34), structHash)
+            digest := keccak256(message, 66)
+        }
     }
 
     function _entry(Report calldata report, uint256 index) private pure returns (Entry memory) {

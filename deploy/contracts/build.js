@@ -6,7 +6,7 @@ const path = require("path");
 const solc = require("solc");
 
 const settings = {
-  evmVersion: "cancun",
+  evmVersion: "paris",
   viaIR: true,
   optimizer: { enabled: true, runs: 1000000 },
   outputSelection: { "*": { "*": ["abi", "evm.bytecode.object"] } },

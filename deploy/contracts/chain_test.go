@@ -31,13 +31,16 @@ const (
 	blockTime = 12 * time.Second
 )
 
-// chain is go-ethereum's EVM under the Osaka rules. Transactions share a block until wait is called.
+// chain is go-ethereum's EVM, by default under the Osaka rules. Transactions share a block until wait is called.
 type chain struct {
 	t      testing.TB
 	state  *state.StateDB
 	now    time.Time      // the current block's timestamp
 	sender common.Address // sends all transactions
 	dir    string         // holds the compiled contracts; empty means the committed ones
+
+	fork     *params.ChainConfig
+	gasLimit uint64 // of each transaction
 }
 
 func newChain(t testing.TB) *chain {
@@ -52,6 +55,9 @@ func newChain(t testing.TB) *chain {
 		now:    time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC),
 		sender: common.HexToAddress("0x0123456789abcdef0123456789abcdef01234567"),
 		dir:    os.Getenv(compiledDirEnv),
+
+		fork:     params.MergedTestChainConfig,
+		gasLimit: params.MaxTxGas,
 	}
 }
 
@@ -72,23 +78,26 @@ func (c *chain) transact(to *common.Address, data []byte) receipt {
 		Transfer:    core.Transfer,
 		BlockNumber: big.NewInt(1),
 		Time:        uint64(c.now.Unix()),
-		GasLimit:    params.MaxTxGas,
+		GasLimit:    c.gasLimit,
 		BaseFee:     new(big.Int),
-		Random:      new(common.Hash),
+	}
+	merged := c.fork.TerminalTotalDifficulty != nil
+	if merged {
+		block.Random = new(common.Hash)
 	}
 	free := new(uint256.Int)
 	message := &core.Message{
-		From: c.sender, To: to, Data: data, Nonce: c.state.GetNonce(c.sender), GasLimit: params.MaxTxGas,
+		From: c.sender, To: to, Data: data, Nonce: c.state.GetNonce(c.sender), GasLimit: c.gasLimit,
 		Value: free, GasPrice: free, GasFeeCap: free, GasTipCap: free,
 	}
 	id := crypto.Keccak256Hash(fmt.Append(nil, c.sender, message.Nonce))
 	c.state.SetTxContext(id, 0, 0)
-	evm := vm.NewEVM(block, c.state, params.MergedTestChainConfig, vm.Config{})
-	result, err := core.ApplyMessage(evm, message, core.NewGasPool(params.MaxTxGas))
+	evm := vm.NewEVM(block, c.state, c.fork, vm.Config{})
+	result, err := core.ApplyMessage(evm, message, core.NewGasPool(c.gasLimit))
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.state.Finalise(params.MergedTestChainConfig.Rules(block.BlockNumber, true, block.Time))
+	c.state.Finalise(c.fork.Rules(block.BlockNumber, merged, block.Time))
 	return receipt{result, c.state.GetLogs(id, 0, common.Hash{}, 0)}
 }
 

@@ -1,17 +1,17 @@
 package contracts_test
 
 import (
-	"errors"
-	"fmt"
-	"slices"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum/core/vm"
-	"github.com/ethereum/go-ethereum/core/vm/runtime"
 	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/gossip-price/gossip-price/test/forge"
 )
+
+// smallBlock is the block gas limit in Besu's tutorial for a private chain.
+const smallBlock = 4_700_000
 
 // forks returns Ethereum's chain configurations, keyed by their latest fork.
 func forks() map[string]params.ChainConfig {
@@ -22,52 +22,80 @@ func forks() map[string]params.ChainConfig {
 	cancun.PragueTime = nil
 	shanghai := cancun
 	shanghai.CancunTime = nil
+	paris := shanghai
+	paris.ShanghaiTime = nil
+	london := paris
+	london.TerminalTotalDifficulty = nil
+	berlin := london
+	berlin.LondonBlock = nil
 	return map[string]params.ChainConfig{
-		"Shanghai": shanghai, "Cancun": cancun, "Prague": prague, "Osaka": osaka,
+		"Berlin": berlin, "London": london, "Paris": paris, "Shanghai": shanghai,
+		"Cancun": cancun, "Prague": prague, "Osaka": osaka,
 	}
 }
 
-// deployAndUpdate deploys GossipPrice under the given rules, and stores a price.
-func deployAndUpdate(t *testing.T, rules params.ChainConfig) error {
-	t.Helper()
-	keys := forge.Keys(t, 4)
-	c := newChain(t)
-	compiled := c.compiled("GossipPrice")
-	arguments, err := compiled.ABI.Pack("", network, addressesOf(keys), uint8(3), maxAgeArgument, c.sender)
-	if err != nil {
-		t.Fatal(err)
-	}
-	update, err := compiled.ABI.Pack("update", eth(t, 3000, c.now.Add(-blockTime), keys...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	block := &runtime.Config{ChainConfig: &rules, State: c.state, Time: uint64(c.now.Unix())}
-	_, address, _, err := runtime.Create(slices.Concat(compiled.Bytecode, arguments), block)
-	if err != nil {
-		return fmt.Errorf("deploy: %w", err)
-	}
-	_, _, err = runtime.Call(address, update, block)
-	if err != nil {
-		t.Errorf("update failed after a successful deployment: %v", err)
-	}
-	return nil
-}
-
-// The contract needs Cancun and nothing later, as docs/guides/solidity.md says. An older chain must reject the
-// deployment, not the first price.
-func TestDeploymentRequiresCancun(t *testing.T) {
+// The largest roster makes every transaction as expensive as it can be. Each change of the signers also runs the
+// creation code of a new data contract.
+func TestEveryForkSinceBerlinRunsContractsInSmallBlocks(t *testing.T) {
 	t.Parallel()
-	for name, rules := range forks() {
+	const members, quorum = 46, 31
+	keys := forge.Keys(t, members)
+	for name, fork := range forks() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			err := deployAndUpdate(t, rules)
-			if name != "Shanghai" && err != nil {
-				t.Errorf("deployment on %s failed: %v", name, err)
-			}
-			var unknown *vm.ErrInvalidOpCode
-			if name == "Shanghai" && !errors.As(err, &unknown) {
-				t.Errorf("got %v, want an invalid opcode", err)
-			}
+			chain := newChain(t)
+			chain.fork, chain.gasLimit = &fork, smallBlock
+			c := chain.gossipPrice(keys, quorum)
+			feed := c.priceFeed("ETH-USD", 8)
+			round := c.now
+			signed := eth(t, 3000, round, keys[:quorum]...)
+			c.wait(blockTime)
+			c.expect(latest(3000, round), "read", "ETH-USD", signed)
+			c.expect(done, "update", signed)
+			c.wait(blockTime)
+			feed.expect(roundData(3000_0000_0000, round, round), "latestRoundData")
+			c.schedule(keys, quorum, c.now.Add(time.Hour))
+			c.expect(done, "revoke", addressesOf(keys), uint8(quorum), maxAgeArgument)
+			feed.expect("NoPrice", "latestRoundData")
 		})
+	}
+}
+
+// instructions returns the opcodes in the compiler's output, up to the INVALID that separates code from data. It also
+// returns the size of that data.
+func instructions(code []byte) (opcodes []vm.OpCode, dataSize int) {
+	for len(code) > 0 && vm.OpCode(code[0]) != vm.INVALID {
+		opcode := vm.OpCode(code[0])
+		opcodes = append(opcodes, opcode)
+		code = code[1:]
+		if opcode.IsPush() {
+			code = code[opcode-vm.PUSH0:]
+		}
+	}
+	return opcodes, len(code)
+}
+
+// The compiler's target is Paris, which has two opcodes that Berlin doesn't. This covers the paths that no test runs
+// under Berlin's rules.
+func TestBytecodeHasOnlyBerlinOpcodes(t *testing.T) {
+	t.Parallel()
+	const maxDataSize = 200 // the compiler's metadata, and a few constants
+	berlin, err := vm.LookupInstructionSet(params.Rules{IsBerlin: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	oracle := newChain(t).gossipPrice(forge.Keys(t, 4), 3)
+	for name, c := range map[string]*contract{"GossipPrice": oracle, "PriceFeed": oracle.priceFeed("ETH-USD", 8)} {
+		constructor, _ := instructions(c.Bytecode)
+		deployed, dataSize := instructions(c.state.GetCode(c.address))
+		if dataSize > maxDataSize {
+			t.Errorf("the last %d bytes of %s weren't scanned, want at most %d", dataSize, name, maxDataSize)
+		}
+		for _, opcode := range append(constructor, deployed...) {
+			exists := berlin[opcode].HasCost() || opcode == vm.STOP
+			if !exists || opcode == vm.PREVRANDAO { // in Berlin, the same byte means DIFFICULTY
+				t.Fatalf("%s contains %s, which Berlin doesn't have", name, opcode)
+			}
+		}
 	}
 }
