@@ -10,6 +10,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 # shellcheck source=scripts/lib.sh
 . scripts/lib.sh
+# shellcheck source=test/docs/systemd.sh
+. test/docs/systemd.sh
 unset "${!GP_@}" "${!COMPOSE_@}"
 
 readonly REPO=$PWD ROUND=5 # seconds
@@ -20,45 +22,9 @@ readonly PORTS=$((12000 + RANDOM % 150 * 20))
 work=    # contains the parties' directories, and post, which is everything that they exchange
 host=    # an address of this machine that the containers can reach
 replay=  # PID of the price server
-sandbox= # PID of the process that runs systemd
-cgroup=
 
 api() { echo "127.0.0.1:$((PORTS + 10 + INDEX[$1]))"; }
 uses_systemd() { [ "$1" = delta ] && [ -n "$sandbox" ]; }
-in_sandbox() { nsenter --target "$(pgrep -P "$sandbox")" --all "$@"; }
-
-# boot_systemd starts systemd with no services, on an overlay of the root file system. delta's directory is
-# /home/delta there.
-boot_systemd() {
-  cgroup=$(findmnt --noheadings --first-only --types cgroup2 --output TARGET)/gossip-price-$$
-  [ "$(id -u)" = 0 ] && [ -x /lib/systemd/systemd ] && mkdir "$cgroup" || return 1
-  # shellcheck disable=SC2016 # expanded by the inner shell
-  (echo "$BASHPID" >"$cgroup/cgroup.procs" && exec unshare --mount --pid --cgroup --uts --ipc --fork --kill-child bash -euc '
-    mount --make-rprivate /
-    mount -t tmpfs machine /mnt
-    mkdir /mnt/{new,work,root}
-    mount -t overlay machine -o lowerdir=/,upperdir=/mnt/new,workdir=/mnt/work /mnt/root
-    cd /mnt/root
-    for dir in dev run tmp home etc/systemd/system; do mount -t tmpfs -o mode=755 empty "$dir"; done
-    for device in null zero full random urandom tty ptmx; do touch "dev/$device" && mount --bind "/dev/$device" "dev/$device"; done
-    mount -t proc proc proc
-    mount --bind -o ro proc/sys proc/sys
-    mount -t sysfs -o ro sysfs sys
-    mount -t cgroup2 cgroup sys/fs/cgroup
-    mkdir home/delta old
-    mount --bind "$0/delta" home/delta
-    install "$0/bin/gossip-price" usr/local/bin/
-    echo "delta:x:$(stat -c %u:%g home/delta)::/home/delta:/bin/sh" >>etc/passwd
-    for unit in sysinit basic multi-user; do printf "[Unit]\nDefaultDependencies=no\n" >"etc/systemd/system/$unit.target"; done
-    pivot_root . old
-    umount --lazy /old
-    exec env -i container=test SYSTEMD_UNIT_PATH=/etc/systemd/system /lib/systemd/systemd --unit=multi-user.target' "$work") 2>>"$work/transcript" &
-  sandbox=$!
-  (wait_for 20 "systemd runs" in_sandbox systemctl --quiet is-system-running 2>/dev/null) && return
-  kill -KILL "$sandbox" 2>/dev/null || true
-  sandbox=
-  return 1
-}
 
 # as runs a command as a party, in its directory: as PARTY COMMAND
 as() {
@@ -213,9 +179,8 @@ clean_up() {
     as "$party" 'docker-compose down -v --timeout 5' >/dev/null || say "docker-compose down failed for $party"
   done
   [ -z "$replay" ] || kill "$replay"
-  [ -z "$sandbox" ] || kill -KILL "$(pgrep -P "$sandbox")"
+  halt_systemd
   wait
-  [ ! -d "$cgroup" ] || find "$cgroup" -depth -type d -delete
   rm -rf "$work"
   exit "$status"
 }
@@ -224,9 +189,7 @@ main() {
   local party
   need jq jq
   need curl curl
-  need pgrep procps
   need ip iproute2
-  ! can_install || need systemctl systemd
   work=$(mktemp -d)
   trap clean_up EXIT
   chmod 755 "$work"
@@ -237,7 +200,7 @@ main() {
     mkdir -m 700 "$work/$party"
     [ "$(id -u)" != 0 ] || chown $((42000 + INDEX[$party])):42000 "$work/$party"
   done
-  boot_systemd || skipped "a member's systemd unit, because systemd can't be started here"
+  boot_systemd delta "$work/delta" "$work/transcript" || skipped "a member's systemd unit, because systemd can't be started here"
   # `docker network inspect bridge` has no gateway until Docker has been restarted once.
   host=$(ip -json -4 address show docker0 | jq -er '.[0].addr_info[0].local')
   gossip-price replay-prices --addr "$host:$PORTS" 2>/dev/null &
