@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Tests the Compose cluster end to end with the commands in README.md and docs/guides/compose.md: rows appear
-# and verify, the nodes can't modify them, and prices survive a node failure and a restore. With FULL=true, it then
-# replaces a member of a network created by `org new`, without a restart, while test/docs/consortium.sh founds
-# and changes a network of independent parties.
+# and verify, the nodes can't modify them, and prices survive a node failure and a restore. Meanwhile,
+# test/docs/services.sh runs relays and mirrors. With FULL=true, it then replaces a member of a network created by
+# `org new`, without a restart, while test/docs/consortium.sh founds and changes a network of independent parties.
 # usage: [OFFLINE=1] [FULL=true] scripts/compose-e2e.sh
 #
 # It uses recorded prices. Without an image registry, or with OFFLINE=1, scripts/offline-images.sh builds the
@@ -23,6 +23,7 @@ export DB_PORT=0 NODE1_PORT=0 NODE2_PORT=0 NODE3_PORT=0 NODE4_PORT=0
 engine=  # PID of the Docker daemon, if this script started it
 started= # set once there may be containers to remove
 workdir= # a copy of the project, with its own .env
+services=   # PID of test/docs/services.sh
 consortium= # PID of test/docs/consortium.sh
 backed_up=  # rows that the backup contains
 stored=     # IDs of the rows that existed before the last restore
@@ -229,11 +230,15 @@ change_members() {
     gossip-price verify --signers roster.txt --network acme | tail -n 2 >&2
 }
 
-# check_other_deployments removes the cluster, and tests the other deployments with its image.
-check_other_deployments() {
+# use_binary puts the image's binary on the PATH.
+use_binary() {
   mkdir -p bin
   docker cp "$(docker-compose ps -a -q bootstrap):/gossip-price" bin/
   PATH=$PWD/bin:$PATH
+}
+
+# check_other_deployments removes the cluster, and tests the other deployments with its image.
+check_other_deployments() {
   docker-compose down -v >&2
   check_postgres18_layout
   POSTGRES_IMAGE=${POSTGRES_IMAGE:-$(sed -n 's/^POSTGRES_IMAGE=//p' .env)} test/docs/consortium.sh & # both mostly wait
@@ -243,9 +248,9 @@ check_other_deployments() {
 }
 
 clean_up() {
-  local status=$?
+  local status=$? script
   trap - EXIT
-  [ -z "$consortium" ] || wait "$consortium" 2>/dev/null || true # it needs Docker to clean up
+  for script in $services $consortium; do wait "$script" 2>/dev/null || true; done # they need Docker to clean up
   if [ -n "$started" ]; then
     [ "$status" = 0 ] || docker-compose logs --no-color --tail=40 >&2 || true
     docker-compose down -v --remove-orphans --timeout 10 >/dev/null 2>&1 || say "docker-compose down failed"
@@ -292,6 +297,9 @@ main() {
   follow docs/guides/compose.md 'docker-compose build' >&2
   follow docs/guides/compose.md 'docker-compose -f' >&2
   docker-compose exec -T node2 /gossip-price config </dev/null | grep 'GP_LOGLEVEL.*debug' >&2
+  use_binary
+  test/docs/services.sh & # after the last build, which may replace the image
+  services=$!
   check_node_role
   check_limits
   check_feeds
@@ -319,6 +327,7 @@ main() {
   for service in node1 node2 node3 node4 bootstrap; do
     [ "$(docker inspect -f '{{.State.ExitCode}}' "$(docker-compose ps -a -q "$service")")" = 0 ] || die "$service did not shut down cleanly"
   done
+  wait "$services" || die "test/docs/services.sh failed; see its messages above"
   if [ "${FULL:-}" = true ]; then check_other_deployments; fi
   say "passed in $SECONDS s"
 }

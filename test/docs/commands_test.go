@@ -41,7 +41,8 @@ func TestEveryCodeBlockIsRunByATest(t *testing.T) {
 	run := regexp.MustCompile(`(?m)^[^#\n]*(?:follow|block).* (\S+\.md) ("[^"]+"|'[^']+'|\S+)`)
 	var calls [][]string
 	for _, script := range []string{
-		"test/docs/follow.sh", "test/docs/consortium.sh", "scripts/clients.sh", "scripts/compose-e2e.sh", "scripts/kubernetes.sh",
+		"test/docs/follow.sh", "test/docs/consortium.sh", "test/docs/services.sh",
+		"scripts/clients.sh", "scripts/compose-e2e.sh", "scripts/kubernetes.sh",
 	} {
 		calls = append(calls, run.FindAllStringSubmatch(read(t, script), -1)...)
 	}
