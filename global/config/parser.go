@@ -86,11 +86,17 @@ func checkText(v *variable) error {
 	}
 }
 
-// parseList parses a comma-separated list and reports each invalid item, up to maxInvalidItems.
+// parseList parses a comma-separated list.
 func parseList[T any](p *parser, v *variable, parse func(string) (T, error)) []T {
+	return parseItems(p, v, input.List, parse)
+}
+
+// parseItems parses the items that split finds, and reports each invalid one, up to maxInvalidItems.
+func parseItems[T any](p *parser, v *variable, split func(string) []string, parse func(string) (T, error)) []T {
+	items := parseOne(p, v, func(text string) ([]string, error) { return v.checkItems(split(text)) })
 	var values []T
 	invalid := 0
-	for _, item := range parseOne(p, v, v.splitList) {
+	for _, item := range items {
 		value, err := parse(item)
 		if err != nil {
 			p.rejectItem(v, item, err)
@@ -107,8 +113,7 @@ func parseList[T any](p *parser, v *variable, parse func(string) (T, error)) []T
 	return values
 }
 
-func (v *variable) splitList(text string) ([]string, error) {
-	items := input.List(text)
+func (v *variable) checkItems(items []string) ([]string, error) {
 	for i, item := range items {
 		switch {
 		case item == "":

@@ -14,7 +14,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/input"
-	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -30,6 +29,9 @@ type Relay struct {
 	Others    []signing.Address
 	MaxFee    uint64   // wei per unit of gas
 	MaxSpend  *big.Int // wei per day
+
+	// Thresholds overrides Threshold for some pairs, in ppm. It may be nil.
+	Thresholds map[price.Pair]uint64
 
 	Pairs       []price.Pair // this field and the following ones come from the node settings
 	APIAddr     string
@@ -79,6 +81,7 @@ func (d Defaults) LoadRelay() (Config, Relay, error) {
 	if err := p.err(); err != nil {
 		return Config{}, Relay{}, err
 	}
+	c.warnings = append(c.warnings, p.warnings...)
 	relay.AllPairs = input.Trim(os.Getenv("GP_PAIRS")) == ""
 	relay.values = append(settingsOf(&r), usedByRelay(c.values)...)
 	return c, relay, nil
@@ -88,11 +91,13 @@ func (p *parser) relay(r *rawRelay, node *Config) Relay {
 	p.require(&r.RelayRPC, "want an http or https URL")
 	p.require(&r.RelayContract, roster.WantAddress)
 	remoteKey := p.remoteKey(&r.RelayRemoteKey, &r.RelayKeyFile, &r.RelayKeyPassword_File)
+	threshold, thresholds := p.thresholds(&r.RelayThreshold, node.Pairs)
 	return Relay{
 		Nodes:              parseList(p, &r.RelayNodes, input.HTTPURL),
 		RPC:                parseOne(p, &r.RelayRPC, input.HTTPURL),
 		Contract:           parseOne(p, &r.RelayContract, parseAddress),
-		Threshold:          parseOne(p, &r.RelayThreshold, feeds.ParsePPM),
+		Threshold:          threshold,
+		Thresholds:         thresholds,
 		Heartbeat:          parseOne(p, &r.RelayHeartbeat, durationIn(time.Second, maxInterval)),
 		Others:             p.addresses(&r.RelayOthers),
 		MaxFee:             parseOne(p, &r.RelayMaxFee, parseGwei),

@@ -25,7 +25,7 @@ func (r *Relay) Checks() []health.Check {
 }
 
 // Ready implements api.Checker. It returns the failing checks. There are none while at least one node is
-// streaming and every pair's on-chain price is within the configured heartbeat interval and deviation
+// streaming and every pair's on-chain price is within the heartbeat interval and that pair's
 // threshold, allowing for the delivery time.
 func (r *Relay) Ready() []health.Check {
 	checks := []health.Check{r.checkNodes(), r.checkChain()}
