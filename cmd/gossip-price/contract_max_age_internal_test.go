@@ -43,13 +43,53 @@ func TestContractCheckLowersMaxAgeOnlyOnRequest(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
 	dir := newOrgDir(t)
-	address := chain.deploy(dir, "--max-age", "30m")
+	address := chain.deploy(dir, "--max-age", "20m")
 	changeOrg(t, dir, "--add a --remove node1 --at +48h")
 	chain.send(address, expect(t, exitFailure, "0x", "", "", chain.checkArgs(dir, address, "--data")...))
-	expect(t, 0, "WARNING…1800 s…--max-age 660s", "", "", chain.checkArgs(dir, address)...)
-	expect(t, 0, `"warnings":[]`, "", "", chain.checkArgs(dir, address, "--max-age", "30m", "--json")...)
+	expect(t, 0, "WARNING…1200 s…--max-age 660s", "", "", chain.checkArgs(dir, address)...)
+	expect(t, 0, `"warnings":[]`, "", "", chain.checkArgs(dir, address, "--max-age", "20m", "--json")...)
 	chain.send(address, expect(t, exitFailure, "0x", "", "", chain.checkArgs(dir, address, "--max-age", "660s", "--data")...))
 	chain.expectMaxAge(address, "660s", "--max-age 660s")
+}
+
+// The default maxAge is 660 s, so the longest that passes is 1260 s.
+func TestContractCheckFailsIfMaxAgeIsFarAboveTheDefault(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgDir(t)
+	for _, deploy := range []func(...string) string{chain.deploy, chain.deployFirstRelease} {
+		expect(t, 0, "WARNING…1260 s", "", "", chain.checkArgs(dir, deploy(dir, "--max-age", "1260s"))...)
+
+		address := deploy(dir, "--max-age", "1261s")
+		check := func(flags ...string) []string { return chain.checkArgs(dir, address, flags...) }
+		expect(t, exitFailure, "WARNING…--max-age 660s…--max-age 1261s", "", "", check()...)
+		expect(t, exitFailure, `"differences":["maxAge…1261 s…660 s…"configure"…"max_age_seconds":660`, "", "",
+			check("--json")...)
+		expect(t, 0, `"differences":[],"warnings":[]`, "", "", check("--max-age", "1261s", "--json")...)
+		expect(t, 0, "matches the roster", "", "", check("--heartbeat", "20m")...)
+
+		chain.send(address, expect(t, exitFailure, "0x", "", "", check("--max-age", "660s", "--data")...))
+		chain.expectMaxAge(address, "660s", "--max-age 660s")
+		expect(t, 0, "matches the roster", "", "", check()...)
+	}
+}
+
+// The guide sends whatever --data prints, and an operator may run that loop more than once.
+func TestSendingEveryCallKeepsALongMaxAge(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgDir(t)
+	address := chain.deploy(dir, "--max-age", "24h")
+	changeOrg(t, dir, "--add a --remove node1 --at +48h")
+	check := chain.checkArgs(dir, address, "--data")
+	chain.send(address, expect(t, exitFailure, "0x", "maxAge is 86400 s instead of 660 s", "", check...))
+	if data := expect(t, exitFailure, "", "only with --max-age 660s", "", check...); data != "" {
+		t.Errorf("the second run printed %q, want no calldata", data)
+	}
+	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address, "--max-age", "24h")...)
+
+	chain.send(address, expect(t, exitFailure, "0x", "", "", append(check, "--max-age", "660s")...))
+	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address)...) // the change is still scheduled
 }
 
 func TestContractCheckRaisesMaxAgeIfPricesExpireBetweenUpdates(t *testing.T) {

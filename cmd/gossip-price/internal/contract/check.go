@@ -60,7 +60,9 @@ The exit code is 0 only if there are no differences.
 
 Calls that change the roster keep the contract's maxAge, unless you pass
 --max-age. Once the roster matches, a maxAge that is too short to last from one
-price to the next counts as a difference.` + networkHelp,
+price to the next counts as a difference. A maxAge more than 10 minutes above
+the default always does, unless --max-age names it. The owner may have chosen
+that value, so --data prints the call that lowers it only with --max-age.` + networkHelp,
 		Example: `  gossip-price contract check acme --rpc https://RPC --contract 0x..
   gossip-price contract check roster.txt --network acme --interval 10m --json
 
@@ -208,6 +210,9 @@ func (c *comparison) plan(state contractState, network contractNetwork, now time
 		return planner(network.Goal, now)
 	}
 	rosterOnly := planner(contracts.Goal{Roster: network.Roster, Round: network.Round}, now)
+	if state.MaxAge > network.MaxAge+maxAgeTolerance {
+		return c.planLongMaxAge(rosterOnly, planner(network.Goal, now), network.MaxAge)
+	}
 	expiresBetweenPrices := state.MaxAge <= network.MaxAge-maxAgeMargin
 	if expiresBetweenPrices && len(rosterOnly.Differences) == 0 {
 		c.Warnings = append(c.Warnings, fmt.Sprintf("the call raises maxAge; if the owner chose %d s, "+
@@ -217,6 +222,24 @@ func (c *comparison) plan(state contractState, network contractNetwork, now time
 	c.Warnings = append(c.Warnings, fmt.Sprintf("keeping the contract's maxAge of %d s; if the owner didn't choose it, "+
 		"pass --max-age %ds, the default for this network; --max-age %[1]ds silences this warning", c.MaxAge, network.MaxAge/time.Second))
 	return rosterOnly
+}
+
+// planLongMaxAge counts a maxAge far above the default as a difference. A script that sends every call must not
+// lower it, because a slow chain may need it, so the call that does carries a warning.
+func (c *comparison) planLongMaxAge(rosterOnly, lowering contracts.Plan, standard time.Duration) contracts.Plan {
+	seconds := int64(standard / time.Second)
+	c.Warnings = append(c.Warnings, fmt.Sprintf("anyone can push or read a signed price that is up to %d s old; "+
+		"pass --max-age %ds to lower maxAge to this network's default, or --max-age %[1]ds if the owner chose it",
+		c.MaxAge, seconds))
+	if len(rosterOnly.Differences) > 0 {
+		c.addDifference("maxAge is %d s instead of %d s, and the calls that change the roster keep it", c.MaxAge, seconds)
+		return rosterOnly
+	}
+	if len(lowering.Calls) > 0 {
+		lowering.Calls[0].Warning = fmt.Sprintf(
+			"this call lowers maxAge, so --data prints it only with --max-age %ds", seconds)
+	}
+	return lowering
 }
 
 // warnIfOutdated warns if the contract's current or scheduled signers match no period of the roster. A contract that

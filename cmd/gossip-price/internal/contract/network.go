@@ -33,6 +33,8 @@ const (
 	longestMaxAge = 25 * time.Hour
 	// maxAgeMargin is the extra time that a relay gets to deliver a price once the next one is due.
 	maxAgeMargin = time.Minute
+	// maxAgeTolerance is how far a contract's maxAge may exceed the default before contract check fails.
+	maxAgeTolerance = 10 * time.Minute
 )
 
 // networkFlags holds the network settings that a roster doesn't contain. Except for the quorum, they also
