@@ -34,8 +34,8 @@ func TestLoadRelayAppliesDefaultsAndValidates(t *testing.T) {
 		"GP_RELAYTHRESHOLD": {"0%", "1"},
 		"GP_RELAYHEARTBEAT": {"0", "25h"},
 		"GP_RELAYOTHERS":    {"0x12", anvil + "," + anvil},
-		"GP_RELAYMAXFEE":    {"0", "-1", "much", "1000001"},
-		"GP_RELAYMAXSPEND":  {"0", "1,000", "1000001"},
+		"GP_RELAYMAXFEE":    {"0", "-1", "much", "1000000001"},
+		"GP_RELAYMAXSPEND":  {"0", "1,000", "1000000001"},
 	} {
 		for _, bad := range values {
 			env := map[string]string{name: bad}

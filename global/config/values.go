@@ -99,8 +99,9 @@ func secondsUpTo(maximum time.Duration) func(string) (time.Duration, error) {
 	}
 }
 
-// maxAmount is the largest amount accepted, in native tokens or in gwei.
-const maxAmount = 1_000_000
+// maxAmount is the largest amount accepted, in native tokens or in gwei. Gas costs millions of gwei on some
+// chains. This many gwei still fit in a uint64 as wei.
+const maxAmount = 1_000_000_000
 
 // parseTokenAmount parses an amount of the chain's native token and returns it in wei.
 func parseTokenAmount(text string) (*big.Int, error) {
