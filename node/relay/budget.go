@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/big"
+	"strconv"
 	"time"
 
 	"github.com/gossip-price/gossip-price/node/health"
@@ -12,13 +13,14 @@ import (
 
 // logBudget logs how many full pushes the daily limit pays for while gas costs GP_RELAYMAXFEE. Both crashes in
 // docs/internals/benchmarks.md used the gas of about 260 full pushes, because with many pairs, most pushes contain
-// only some of them.
+// only some of them. The chain can't be asked for an estimate yet, so the message says whose gas costs it assumes.
 func (r *Relay) logBudget() {
 	const gasPerPush, gasPerSignature, gasPerPrice = 33_300, 4_800, 17_300 // fitted to docs/internals/gas.md
 	quorum := r.snapshot().settings.At(time.Now()).Quorum
 	gas := big.NewInt(int64(gasPerPush + quorum*gasPerSignature + len(r.Pairs)*gasPerPrice))
 	cost := new(big.Int).Mul(gas, new(big.Int).SetUint64(max(r.MaxFee, 1)))
-	r.Log.Info("pushes that GP_RELAYMAXSPEND buys at GP_RELAYMAXFEE if each has every pair; a crash can need 260",
+	r.Log.Info("pushes that GP_RELAYMAXSPEND buys at GP_RELAYMAXFEE if each has every pair and uses as much gas as "+
+		"on Ethereum; a crash can need 260",
 		"pushes", new(big.Int).Div(r.MaxSpend, cost), "pairs", len(r.Pairs), "gas_per_push", gas)
 }
 
@@ -29,10 +31,12 @@ func (r *Relay) dailyLimit() float64 { return spending.Ether(cmp.Or(r.MaxSpend, 
 // rest in minutes, so a later warning would leave no time to act.
 func (r *Relay) checkBudget() health.Check {
 	spent, limit := r.snapshot().spent, r.dailyLimit()
+	rounded, _ := strconv.ParseFloat(fmt.Sprintf("%.3g", spent), 64)
 	check := health.Check{
-		Name:   "budget",
-		State:  health.OK,
-		Detail: fmt.Sprintf("the relay has spent %.3g today, and GP_RELAYMAXSPEND is %g", spent, limit),
+		Name:  "budget",
+		State: health.OK,
+		Detail: fmt.Sprintf("the relay has spent %s today, and GP_RELAYMAXSPEND is %s",
+			spending.FormatShort(rounded), spending.FormatShort(limit)),
 	}
 	if spent >= limit/2 {
 		check.State = health.Warning

@@ -35,6 +35,7 @@ func TestRPCErrorMessagesAreClassified(t *testing.T) {
 			"replacement transaction underpriced", "Replacement transaction underpriced",
 			"replacement transaction underpriced: new tx gas fee cap 1 <= 2 queued",
 			"ReplacementNotAllowed", "OwnNonceAlreadyUsed", "could not replace existing tx",
+			"gas price not enough to bump transaction",
 		},
 		"nonce": {"nonce too low: next nonce 5, tx nonce 4", "OldNonce, Current nonce: 5"},
 		"ceiling": {

@@ -1,9 +1,11 @@
 package sender
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/big"
 
 	"github.com/ethereum/go-ethereum"
@@ -22,6 +24,9 @@ const (
 	initialGasMargin = 25
 	maxGasMargin     = 200
 )
+
+// maxEthereumGasPerPrice is several times what a price can cost under Ethereum's gas schedule.
+const maxEthereumGasPerPrice = 1_000_000
 
 // limitError describes which of the relay's own limits a transaction would exceed.
 type limitError string
@@ -75,16 +80,22 @@ func (s *Sender) chooseGas(ctx context.Context, call ethereum.CallMsg, prices in
 		return 0, fmt.Errorf("estimate gas: %w", contracts.PlainError(err, s.RPC))
 	}
 	gas := estimate + estimate*s.gasMargin/100
-	blockLimit := s.account.Head.GasLimit
-	if blockLimit == 0 {
-		return gas, nil
+	blockLimit := cmp.Or(s.account.Head.GasLimit, math.MaxUint64) // some chains report none
+	most := blockLimit / 2                                        // blocks are half full on average, so a larger transaction could stay pending for a long time
+	if s.mayCapGas(estimate, prices) {
+		most = min(most, params.MaxTxGas)
 	}
-	// Blocks are half full on average, so a larger transaction could stay pending for a long time.
-	if prices > 1 && gas > min(blockLimit/2, params.MaxTxGas) {
-		return 0, limitError(fmt.Sprintf("%d prices need %d gas, too much for a block limit of %d",
-			prices, gas, blockLimit))
+	if prices > 1 && gas > most {
+		return 0, limitError(fmt.Sprintf("%d prices need %d gas, but a batch may have only %d", prices, gas, most))
 	}
 	return max(estimate, min(gas, blockLimit)), nil
+}
+
+// mayCapGas reports whether to assume Ethereum's cap per transaction (EIP-7825). Waiting for a rejection isn't enough,
+// because a provider may drop a larger transaction silently. A chain that counts gas in much smaller units is
+// unlikely to have that cap, unless its transactions go unmined.
+func (s *Sender) mayCapGas(estimate uint64, prices int) bool {
+	return estimate <= uint64(prices)*maxEthereumGasPerPrice || s.submissions >= unminedToWarn
 }
 
 func (s *Sender) newTransaction(call ethereum.CallMsg, fees bid) *types.Transaction {

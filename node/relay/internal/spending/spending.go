@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"math/big"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/ethereum/go-ethereum/params"
@@ -101,6 +102,9 @@ func (l *Ledger) write(total *big.Int, nonce uint64, reserved *big.Int) error {
 
 // Format formats wei as an amount of the native token, with nine decimals.
 func Format(wei *big.Int) string { return inEther(wei).FloatString(9) }
+
+// FormatShort formats an amount of the native token without trailing zeros or an exponent.
+func FormatShort(ether float64) string { return strconv.FormatFloat(ether, 'f', -1, 64) }
 
 // Ether converts wei to an amount of the native token (10^18 wei), for metrics.
 func Ether(wei *big.Int) float64 {

@@ -1,0 +1,137 @@
+package relay
+
+import (
+	"encoding/json"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/eth/ethconfig"
+	"github.com/ethereum/go-ethereum/ethclient/simulated"
+	"github.com/ethereum/go-ethereum/node"
+	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
+	"github.com/gossip-price/gossip-price/test/skip"
+)
+
+// faultIf applies a fault to some transactions, and leaves all other calls to another handler.
+func faultIf(isFaulty func(*types.Transaction) bool, fault, others rpcHandler) rpcHandler {
+	return func(c *call) rpcResponse {
+		if tx := c.tx(); tx != nil && isFaulty(tx) {
+			return fault(c)
+		}
+		return others(c)
+	}
+}
+
+// The RPC loses the first transaction, and allows no higher tip.
+func TestLostTransactionIsSentAgainIfRaisesAreRejected(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]rpcHandler{
+		"mentions the price": reject("Gas price not 0"),
+		"gives no reason":    reject("no"),
+		"HTTP status":        respond(http.StatusBadRequest, "no"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				var first atomic.Pointer[types.Transaction]
+				isFirst := func(tx *types.Transaction) bool { return first.CompareAndSwap(nil, tx) }
+				isRaised := func(tx *types.Transaction) bool { return tx.GasTipCapCmp(first.Load()) > 0 }
+				r := w.startWithRPC(faultIf(isFirst, lose, faultIf(isRaised, fault, passThrough)))
+				w.deliver("3000", r)
+				w.expect("after one lost transaction", "3000.00", 1)
+				r.expectNoWarning()
+			})
+		})
+	}
+}
+
+// The relay takes this rejection for a demand to pay more, although only a smaller batch helps.
+func TestBatchShrinksIfNoBidIsAccepted(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		isLarge := func(tx *types.Transaction) bool { return tx.Gas() > 200_000 }
+		r := w.startWithRPC(faultIf(isLarge, reject("total fee not allowed"), passThrough), pairs(2))
+		r.give(w.rows(3000, r.Pairs)...)
+		w.wait(time.Minute)
+		if got := w.latest(r.Pairs[1]); got != "3001.00" {
+			w.t.Errorf("got price %s, want 3001.00:\n%s", got, r.log)
+		}
+	})
+}
+
+// withGasLimit adds a gas limit to the parameters of a call or an estimate.
+func withGasLimit(parameters []json.RawMessage, gas uint64) []json.RawMessage {
+	var message map[string]any
+	_ = json.Unmarshal(parameters[0], &message)
+	message["gas"] = hexutil.Uint64(gas)
+	return append([]json.RawMessage{result(message).Result}, parameters[1:]...)
+}
+
+func isAboveGasCap(tx *types.Transaction) bool { return tx.Gas() > params.MaxTxGas }
+
+// As on Filecoin, gas units are tiny, and there is no cap per transaction.
+func TestPricesShareATransactionIfGasUnitsAreSmall(t *testing.T) {
+	t.Parallel()
+	beforeOsaka := func(_ *node.Config, chain *ethconfig.Config) { chain.Genesis.Config.OsakaTime = nil }
+	with(t, newContract, func(w *world) {
+		r := w.startWithRPC(estimateTimes(300*100), pairs(3))
+		r.give(w.rows(3000, r.Pairs)...)
+		w.wait(settle)
+		if got := w.latest(r.Pairs[2]); got != "3002.00" || w.paid() != 1 {
+			w.t.Errorf("got price %s after %d transactions, want 3002.00 after 1:\n%s", got, w.paid(), r.log)
+		}
+	}, beforeOsaka, simulated.WithBlockGasLimit(10_000_000_000))
+}
+
+// A full batch needs about 8 million gas under Osaka's rules, and several times as much under Amsterdam's.
+func TestLargeBatchesPassEthereumsGasCap(t *testing.T) {
+	skip.UnlessSlow(t)
+	t.Parallel()
+	osaka := func(*node.Config, *ethconfig.Config) {}
+	amsterdam := func(_ *node.Config, chain *ethconfig.Config) { chain.Genesis.Config.AmsterdamTime = new(uint64) }
+	dropping := func(others rpcHandler) rpcHandler { return faultIf(isAboveGasCap, lose, others) }
+	failingEstimate := on("eth_estimateGas", func(c *call) rpcResponse { // as if gas cost three times as much
+		limited := *c
+		limited.Params = withGasLimit(c.Params, params.MaxTxGas/3)
+		return estimateTimes(300)(&limited)
+	})
+	for name, test := range map[string]struct {
+		rules  chainOption
+		rpc    rpcHandler
+		within time.Duration
+	}{
+		"margin exceeds the cap":           {osaka, estimateTimes(190), settle},
+		"margin exceeds the cap, dropped":  {osaka, dropping(estimateTimes(190)), settle},
+		"estimate exceeds the cap":         {osaka, estimateTimes(300), settle},
+		"estimate exceeds it, dropped":     {osaka, dropping(estimateTimes(300)), settle},
+		"estimate fails":                   {osaka, failingEstimate, settle},
+		"small gas units":                  {osaka, estimateTimes(1400), time.Minute},
+		"small gas units, dropped":         {osaka, dropping(estimateTimes(1400)), 4 * time.Minute},
+		"Amsterdam":                        {amsterdam, passThrough, 3 * settle},
+		"Amsterdam, with an outdated pool": {amsterdam, dropping(passThrough), 3 * settle},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				r := w.startWithRPC(test.rpc, pairs(sender.MaxPrices))
+				for end := time.Now().Add(test.within); time.Now().Before(end); w.wait(settle) {
+					r.give(w.rows(3000, r.Pairs)...)
+				}
+				for _, pair := range r.Pairs {
+					if w.latest(pair) == "none" {
+						w.t.Fatalf("%s has no price after %s:\n%s", pair, test.within, r.log)
+					}
+				}
+				if w.paid() < 2 {
+					w.t.Errorf("got %d transactions, want the cap to force several", w.paid())
+				}
+			}, test.rules, simulated.WithBlockGasLimit(400_000_000))
+		})
+	}
+}
