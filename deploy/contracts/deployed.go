@@ -9,7 +9,6 @@ import (
 	"io"
 	"math/big"
 	"net/url"
-	"regexp"
 	"strings"
 	"time"
 
@@ -179,7 +178,7 @@ type Stored struct {
 // The result is in the order of pairs. It includes prices stored in that same block, which consumers only see
 // from the next block on.
 //
-// Newest normally makes a single call. It splits the call if the RPC rejects it as too large, and makes one
+// Newest normally makes a single call. It splits the call if the RPC rejects it, and makes one
 // call per pair to a v1 contract.
 func (d *Deployed) Newest(ctx context.Context, block *big.Int, pairs []price.Pair) ([]Stored, error) {
 	fetch := d.fetchBatch
@@ -193,21 +192,40 @@ func (d *Deployed) Newest(ctx context.Context, block *big.Int, pairs []price.Pai
 	return stored, nil
 }
 
+// fetchBatch halves the first call until the RPC accepts it, and then reads the other pairs in calls of that size.
+// Servers word their limits on gas and size in many ways, so any rejection counts. One with another cause costs only
+// a call for each halving.
 func (d *Deployed) fetchBatch(ctx context.Context, block *big.Int, pairs []price.Pair, into []Stored) error {
+	size := len(pairs)
+	err := d.fetchOnce(ctx, block, pairs, into)
+	for size >= minSplit && ctx.Err() == nil && isRejection(err) {
+		size = (size + 1) / 2
+		err = d.fetchOnce(ctx, block, pairs[:size], into)
+	}
+	if err != nil {
+		return err
+	}
+	var calls errgroup.Group
+	for from := size; from < len(pairs); from += size {
+		to := min(from+size, len(pairs))
+		calls.Go(func() error { return d.fetchBatch(ctx, block, pairs[from:to], into[from:to]) })
+	}
+	return calls.Wait()
+}
+
+// isRejection reports whether the RPC responded to a call with an error.
+func isRejection(err error) bool {
+	_, unreachable := errors.AsType[*url.Error](err)
+	return err != nil && !unreachable && !errors.Is(err, ErrNoContract)
+}
+
+func (d *Deployed) fetchOnce(ctx context.Context, block *big.Int, pairs []price.Pair, into []Stored) error {
 	var entries []struct {
 		Price      *big.Int
 		Round      uint64
 		ObservedAt uint64
 	}
-	err := d.call(ctx, block, &entries, "newest", pairs)
-	if err != nil && len(pairs) >= minSplit && isTooLarge(err) {
-		half := len(pairs) / 2
-		var halves errgroup.Group
-		halves.Go(func() error { return d.fetchBatch(ctx, block, pairs[:half], into[:half]) })
-		halves.Go(func() error { return d.fetchBatch(ctx, block, pairs[half:], into[half:]) })
-		return halves.Wait()
-	}
-	if err != nil {
+	if err := d.call(ctx, block, &entries, "newest", pairs); err != nil {
 		return err
 	}
 	if len(entries) != len(pairs) {
@@ -217,13 +235,6 @@ func (d *Deployed) fetchBatch(ctx context.Context, block *big.Int, pairs []price
 		into[i] = newStored(entry.Price, entry.Round)
 	}
 	return nil
-}
-
-var tooLarge = regexp.MustCompile(`(?i)out ?of ?gas|gas (limit|cap|required)|too (large|big)|size`)
-
-// isTooLarge reports whether a call exceeded a gas or size limit.
-func isTooLarge(err error) bool {
-	return tooLarge.MatchString(errorText(err))
 }
 
 func (d *Deployed) fetchEach(ctx context.Context, block *big.Int, pairs []price.Pair, into []Stored) error {
