@@ -57,16 +57,17 @@ func (c *testChain) GetCode(address common.Address, _ string) hexutil.Bytes {
 	return c.config.State.GetCode(address)
 }
 
+// callArguments has no "input" field, as in GoQuorum.
 type callArguments struct {
-	To    common.Address
-	Input hexutil.Bytes
+	To   common.Address
+	Data hexutil.Bytes
 }
 
 // Call implements eth_call. Unlike a real eth_call, it keeps its state changes.
 func (c *testChain) Call(call callArguments, _ string) (hexutil.Bytes, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	output, _, err := runtime.Call(call.To, call.Input, &c.config)
+	output, _, err := runtime.Call(call.To, call.Data, &c.config)
 	if err != nil {
 		return nil, errors.New("execution reverted")
 	}

@@ -374,10 +374,10 @@ func TestContractCommandsValidateTheirArguments(t *testing.T) {
 func TestContractFeedRejectsAnOversizedRPCResponse(t *testing.T) {
 	t.Parallel()
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":"0x%s"}`, strings.Repeat("00", 1<<20))
+		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":"0x%s"}`, strings.Repeat("00", 4<<20))
 	}))
 	defer provider.Close()
-	expect(t, exitFailure, "", "exceeds 1 MiB", "", feedArgs(chainOwner, provider.URL)...)
+	expect(t, exitFailure, "", "exceeds 8 MiB", "", feedArgs(chainOwner, provider.URL)...)
 }
 
 // An RPC URL often contains an API key, which the provider may also echo in its error.

@@ -36,7 +36,7 @@ func (v *view) time() time.Time { return time.Unix(int64(v.Head.Time), 0) }
 // price before the relay started. Consumers can't see it until the next block.
 func (r *Relay) hidesPrice(v *view) bool {
 	hidesOwnPush := !r.contract.FirstRelease && r.sender.JustPushed()
-	return hidesOwnPush || r.hiddenIn == v.Head.Hash()
+	return hidesOwnPush || r.hiddenIn != nil && r.hiddenIn.Cmp(v.Head.Number) == 0
 }
 
 // poll reads the chain once and sends a transaction if a price is due and it is this relay's turn. It reports
@@ -153,7 +153,7 @@ func (r *Relay) withoutHidden(ctx context.Context, v *view) []contracts.Stored {
 		return v.stored
 	}
 	if !slices.EqualFunc(before, v.stored, func(a, b contracts.Stored) bool { return a.Round.Equal(b.Round) }) {
-		r.hiddenIn = v.Head.Hash()
+		r.hiddenIn = v.Head.Number
 	}
 	readable := slices.Clone(v.stored)
 	for i := range readable {

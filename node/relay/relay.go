@@ -87,7 +87,7 @@ type Relay struct {
 	turns    map[price.Pair]turn        // for the pairs that are due
 	absent   map[signing.Address]uint64 // the nonces of the relays that have let a turn pass
 	nonce    uint64                     // as of the last poll
-	hiddenIn common.Hash                // the last block in which withoutHidden found a new price
+	hiddenIn *big.Int                   // the last block in which withoutHidden found a new price
 
 	reported reported // belongs to the reporter
 }

@@ -1,9 +1,12 @@
 package relay
 
 import (
+	"math/big"
 	"net/http"
 	"testing"
 	"time"
+
+	"github.com/ethereum/go-ethereum"
 )
 
 func TestPricesArriveDespiteARateLimit(t *testing.T) {
@@ -43,6 +46,30 @@ func TestOnlyTransientErrorsAreRetried(t *testing.T) {
 			if got := len(provider.received("eth_chainId")); err == nil || got != test.calls || time.Since(start) > 4*time.Second {
 				w.t.Errorf("%s: error %v after %d calls and %s, want an error after %d calls and at most 4 s",
 					name, err, got, time.Since(start), test.calls)
+			}
+		}
+	})
+}
+
+func TestReadAtABlockIsRetriedUnlessTheCallIsAtFault(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		for name, test := range map[string]struct {
+			fault rpcHandler
+			calls int
+		}{
+			"go-ethereum":     {reject("header not found"), 4},
+			"Avalanche":       {reject("cannot query unfinalized data"), 4},
+			"unknown words":   {reject("E1042"), 4},
+			"gateway":         {respond(http.StatusBadGateway, "<style>all: revert"), 4},
+			"revert":          {reject("execution reverted"), 1},
+			"has to be split": {reject("out of gas"), 1},
+		} {
+			provider := w.newRPC()
+			provider.set(test.fault)
+			_, err := newSharedChain(provider.dial()).CallContract(w.t.Context(), ethereum.CallMsg{}, big.NewInt(1))
+			if got := len(provider.received("eth_call")); err == nil || got != test.calls {
+				w.t.Errorf("%s: error %v after %d calls, want an error after %d calls", name, err, got, test.calls)
 			}
 		}
 	})

@@ -4,20 +4,18 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"os"
 	"time"
 
 	"github.com/ethereum/go-ethereum/ethclient"
-	"github.com/ethereum/go-ethereum/rpc"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/global/transport"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/internal/remotekey"
+	"github.com/gossip-price/gossip-price/node/relay/internal/evmrpc"
 )
 
 const (
@@ -25,13 +23,6 @@ const (
 	callTimeout = 20 * time.Second
 	// signTimeout limits a remote signature, which shutdown waits for.
 	signTimeout = 5 * time.Second
-	// connectionLifetime bounds how long the relay stays with a retired server that still responds.
-	connectionLifetime = time.Minute
-	// maxIdleConnections is large enough to keep a connection open for each of a poll's concurrent calls.
-	maxIdleConnections = 128
-	// maxRPCResponse limits the size of an RPC response, in bytes. The largest expected response is a block
-	// with its transaction hashes.
-	maxRPCResponse = 8 << 20
 )
 
 // Serve loads or creates the relay's key, then runs the relay and its HTTP server until ctx is canceled. It
@@ -42,11 +33,11 @@ func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version
 	if err != nil {
 		return err
 	}
-	connection, err := rpc.DialOptions(ctx, settings.RPC, rpc.WithHTTPClient(newHTTPClient()))
+	connection, err := evmrpc.Dial(ctx, settings.RPC, callTimeout)
 	if err != nil {
 		return fmt.Errorf("connect to GP_RELAYRPC: %w", contracts.PlainError(err, settings.RPC))
 	}
-	chain := ethclient.NewClient(connection)
+	chain := ethclient.NewClient(connection) // New uses only its connection
 	defer chain.Close()
 	server, err := api.Listen(ctx, api.Options{
 		Addr:        settings.APIAddr,
@@ -86,28 +77,4 @@ func loadKey(ctx context.Context, settings *config.Relay, log *slog.Logger) (sig
 		log.Info("generated relay key; fund its address to pay for gas", "address", key.Address())
 	}
 	return key, err
-}
-
-func newHTTPClient() *http.Client {
-	next := http.DefaultTransport
-	if standard, ok := next.(*http.Transport); ok {
-		own := standard.Clone()
-		own.MaxIdleConns = maxIdleConnections
-		own.MaxIdleConnsPerHost = maxIdleConnections
-		next = transport.Renewing(own, connectionLifetime)
-	}
-	return &http.Client{Timeout: callTimeout, Transport: boundedTransport{next}}
-}
-
-// boundedTransport limits response bodies to maxRPCResponse.
-type boundedTransport struct{ next http.RoundTripper }
-
-// RoundTrip implements http.RoundTripper.
-func (t boundedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	response, err := t.next.RoundTrip(request)
-	if err != nil {
-		return nil, err
-	}
-	response.Body = http.MaxBytesReader(nil, response.Body, maxRPCResponse)
-	return response, nil
 }

@@ -183,10 +183,10 @@ func overtake() rpcFault {
 	return func(c *call) rpcResponse {
 		oneAtATime.Lock()
 		defer oneAtATime.Unlock()
-		var message struct{ Input hexutil.Bytes }
+		var message struct{ Data hexutil.Bytes }
 		c.readParameter(0, &message)
 		contract := c.trial.contract
-		update := types.DynamicFeeTx{To: &contract.address, Data: message.Input}
+		update := types.DynamicFeeTx{To: &contract.address, Data: message.Data}
 		if err := contract.sendAsOwner(c.ctx, update); err != nil && c.ctx.Err() == nil {
 			c.trial.t.Errorf("overtake the relay: %v", err)
 		}

@@ -8,10 +8,9 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum"
+	"github.com/ethereum/go-ethereum/accounts/abi/bind/v2"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
-	"github.com/ethereum/go-ethereum/ethclient"
-	ethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
@@ -20,28 +19,11 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/relay"
 )
 
-const (
-	// chainTimeout is the total time allowed for a command's RPC requests.
-	chainTimeout = 30 * time.Second
-	// maxRPCResponse limits the size of an RPC response, in bytes. The largest expected response is the
-	// contract's code.
-	maxRPCResponse = 1 << 20
-)
-
-// boundedTransport limits response bodies to maxRPCResponse.
-type boundedTransport struct{}
-
-// RoundTrip implements http.RoundTripper.
-func (boundedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	response, err := http.DefaultTransport.RoundTrip(request)
-	if err != nil {
-		return nil, err
-	}
-	response.Body = http.MaxBytesReader(nil, response.Body, maxRPCResponse)
-	return response, nil
-}
+// chainTimeout is the total time allowed for a command's RPC requests.
+const chainTimeout = 30 * time.Second
 
 func rpcFlag(f *pflag.FlagSet) {
 	cli.TextFlag(f, new(string), "rpc", "JSON-RPC `URL` of the chain (default GP_RELAYRPC or GP_RELAYRPC_FILE)")
@@ -73,15 +55,13 @@ type contractState struct {
 func fetchContractState(ctx context.Context, rpc string, address signing.Address) (contractState, error) {
 	ctx, cancel := context.WithTimeout(ctx, chainTimeout)
 	defer cancel()
-	client := &http.Client{Transport: boundedTransport{}}
-	connection, err := ethrpc.DialOptions(ctx, rpc, ethrpc.WithHTTPClient(client))
+	chain, err := relay.DialCaller(ctx, rpc)
 	if err != nil {
 		return contractState{}, contracts.PlainError(err, rpc)
 	}
-	defer connection.Close()
-	state, err := readContract(ctx, ethclient.NewClient(connection), address)
-	if _, tooLong := errors.AsType[*http.MaxBytesError](err); tooLong {
-		return contractState{}, errors.New("RPC response exceeds 1 MiB; check the RPC URL")
+	state, err := readContract(ctx, chain, address)
+	if size, tooLong := errors.AsType[*http.MaxBytesError](err); tooLong {
+		return contractState{}, fmt.Errorf("RPC response exceeds %d MiB; check the RPC URL", size.Limit>>20)
 	}
 	if errors.Is(err, contracts.ErrNoContract) {
 		return contractState{}, fmt.Errorf("%w; check the address and that the RPC serves the right chain", err)
@@ -89,7 +69,7 @@ func fetchContractState(ctx context.Context, rpc string, address signing.Address
 	return state, contracts.PlainError(err, rpc)
 }
 
-func readContract(ctx context.Context, chain *ethclient.Client, at signing.Address) (contractState, error) {
+func readContract(ctx context.Context, chain bind.ContractCaller, at signing.Address) (contractState, error) {
 	deployed, err := contracts.Open(ctx, chain, common.Address(at))
 	if _, reverted := errors.AsType[contracts.Refusal](err); reverted {
 		return contractState{}, fmt.Errorf("%s is not a GossipPrice contract; "+
@@ -119,7 +99,7 @@ func readContract(ctx context.Context, chain *ethclient.Client, at signing.Addre
 	}, err
 }
 
-func readPendingOwner(ctx context.Context, chain *ethclient.Client, at common.Address) (signing.Address, error) {
+func readPendingOwner(ctx context.Context, chain bind.ContractCaller, at common.Address) (signing.Address, error) {
 	selector := crypto.Keccak256([]byte("pendingOwner()"))[:4]
 	output, err := chain.CallContract(ctx, ethereum.CallMsg{To: &at, Data: selector}, nil)
 	if err != nil {

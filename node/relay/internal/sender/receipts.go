@@ -1,9 +1,7 @@
 package sender
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"log/slog"
 	"math/big"
@@ -13,10 +11,10 @@ import (
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/node/relay/internal/evmrpc"
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
 )
 
@@ -31,33 +29,8 @@ const (
 	maxRevertPause   = 5 * time.Minute
 )
 
-// Receipt is a transaction's receipt, including the fees that OP Stack rollups charge on top of gas.
-type Receipt struct {
-	types.Receipt
-	rollupFee big.Int // data fee plus operator fee, in wei
-}
-
-// UnmarshalJSON decodes the response to eth_getTransactionReceipt.
-func (r *Receipt) UnmarshalJSON(data []byte) error {
-	var fields map[string]any
-	if err := errors.Join(r.Receipt.UnmarshalJSON(data), json.Unmarshal(data, &fields)); err != nil {
-		return err
-	}
-	quantity := func(name string) *big.Int { // zero if missing or invalid: the receipt is usable without it
-		text, _ := fields[name].(string)
-		value, _ := hexutil.DecodeBig(text)
-		return cmp.Or(value, new(big.Int))
-	}
-	fee := r.rollupFee.Mul(new(big.Int).SetUint64(r.GasUsed), quantity("operatorFeeScalar"))
-	// The Jovian upgrade changed the scalar's unit. It also added this field, which identifies its receipts.
-	if fields["daFootprintGasScalar"] != nil {
-		fee.Mul(fee, big.NewInt(100))
-	} else {
-		fee.Div(fee, big.NewInt(1_000_000))
-	}
-	fee.Add(fee, quantity("operatorFeeConstant")).Add(fee, quantity("l1Fee"))
-	return nil
-}
+// Receipt is the outcome of a mined transaction.
+type Receipt = evmrpc.Receipt
 
 // sentTx is a transaction that may have reached the mempool.
 type sentTx struct {
@@ -116,7 +89,7 @@ func (s *Sender) settle(tx *types.Transaction, cost *big.Int) error {
 // contract's state shows whether the prices arrived.
 func fetchReceipt(ctx context.Context, chain Chain, hash common.Hash) *Receipt {
 	receipt, err := chain.Receipt(ctx, hash)
-	if err != nil { // after a decoding error, the client returns a partial receipt that must not be used
+	if err != nil {
 		return nil
 	}
 	return receipt
@@ -178,5 +151,5 @@ func (s *Sender) costOf(tx *types.Transaction, r *Receipt) *big.Int {
 		gasPrice = tx.GasFeeCap()
 	}
 	gas := smaller(new(big.Int).Mul(gasPrice, new(big.Int).SetUint64(r.GasUsed)), tx.Cost())
-	return new(big.Int).Add(gas, smaller(&r.rollupFee, new(big.Int).Div(s.MaxSpend, big.NewInt(10))))
+	return new(big.Int).Add(gas, smaller(&r.RollupFee, new(big.Int).Div(s.MaxSpend, big.NewInt(10))))
 }

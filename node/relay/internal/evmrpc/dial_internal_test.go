@@ -1,4 +1,4 @@
-package relay
+package evmrpc
 
 import (
 	"errors"
@@ -12,23 +12,21 @@ import (
 func TestRPCResponseSizeIsLimited(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = w.Write(make([]byte, maxRPCResponse+1))
+		_, _ = w.Write(make([]byte, maxResponse+1))
 	}))
 	defer server.Close()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := newHTTPClient()
-	client.Timeout = 0 // the machine may be slow
-	response, err := client.Do(request)
+	response, err := newHTTPClient(0).Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
 	read, err := io.Copy(io.Discard, response.Body)
-	if _, tooLong := errors.AsType[*http.MaxBytesError](err); !tooLong || read != maxRPCResponse {
-		t.Errorf("read %d bytes, error = %v, want %d bytes and a MaxBytesError", read, err, maxRPCResponse)
+	if _, tooLong := errors.AsType[*http.MaxBytesError](err); !tooLong || read != maxResponse {
+		t.Errorf("read %d bytes, error = %v, want %d bytes and a MaxBytesError", read, err, maxResponse)
 	}
 }
 
@@ -40,7 +38,7 @@ func TestRPCReconnectsAfterFailure(t *testing.T) {
 		w.WriteHeader(http.StatusBadGateway)
 	}))
 	t.Cleanup(server.Close)
-	client := newHTTPClient()
+	client := newHTTPClient(0)
 	connections := map[string]bool{}
 	for range 3 {
 		request, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL, http.NoBody)

@@ -1,0 +1,163 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"math"
+	"math/big"
+	"net/http"
+	"regexp"
+	"sync/atomic"
+	"time"
+
+	"github.com/ethereum/go-ethereum"
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/ethclient"
+	"github.com/ethereum/go-ethereum/rpc"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/relay/internal/evmrpc"
+)
+
+// sharedChain makes a Chain safe for concurrent use, and retries its transient errors. It does not embed the client,
+// so that no call can bypass the lock.
+type sharedChain struct {
+	chain      chainClient
+	concurrent bool // calls may overlap
+	calls      *semaphore.Weighted
+	exhausted  atomic.Bool // retries didn't help the last call, as when a quota is used up, so they are suspended
+}
+
+func newSharedChain(chain Chain) *sharedChain {
+	if plain, ok := chain.(*ethclient.Client); ok {
+		return &sharedChain{chain: evmrpc.New(plain.Client()), concurrent: true, calls: semaphore.NewWeighted(math.MaxInt64)}
+	}
+	return &sharedChain{chain: chainAdapter{chain}, calls: semaphore.NewWeighted(1)}
+}
+
+// retryPauses are the waits before each repetition of a call. They outlast a limit on requests per second.
+var retryPauses = []time.Duration{500 * time.Millisecond, time.Second, 2 * time.Second}
+
+// retry runs call, and repeats it while its error may pass. A poll needs about a dozen calls, so starting the whole
+// poll again would run into the same rate limit. Every call is safe to repeat, including sending a transaction.
+func retry[T any](ctx context.Context, c *sharedChain, mayPass func(error) bool, call func() (T, error)) (T, error) {
+	isWorthRepeating := func(err error) bool { return err != nil && mayPass(err) }
+	result, err := locked(ctx, c, call)
+	if !c.exhausted.Load() {
+		for i := 0; i < len(retryPauses) && isWorthRepeating(err) && global.Wait(ctx, retryPauses[i]); i++ {
+			result, err = locked(ctx, c, call)
+		}
+	}
+	c.exhausted.Store(isWorthRepeating(err))
+	return result, err
+}
+
+// request retries only the errors that are known to pass. Others, such as a rejected transaction or an unsupported
+// method, would recur and delay the push.
+func request[T any](ctx context.Context, c *sharedChain, call func() (T, error)) (T, error) {
+	return retry(ctx, c, isTransient, call)
+}
+
+// readAt reads the state at a block. A server behind a load balancer may not have that block yet, and each chain
+// words that differently, so it retries all errors but those that are known to recur.
+func readAt[T any](ctx context.Context, c *sharedChain, block *big.Int, call func() (T, error)) (T, error) {
+	if block == nil {
+		return request(ctx, c, call)
+	}
+	return retry(ctx, c, func(err error) bool { return isTransient(err) || !isFaultOfCall(err) }, call)
+}
+
+// codeLimitExceeded is the JSON-RPC error code for a rate limit in EIP-1474.
+const codeLimitExceeded = -32005
+
+var (
+	rateLimitText    = regexp.MustCompile(`(?i)rate.?limit|too many requests|request limit`)
+	missingBlockText = regexp.MustCompile(`(?i)(header|block)( \S+)? not found|unknown block|beyond head`)
+	tooLargeText     = regexp.MustCompile(`(?i)out ?of ?gas|gas (limit|cap|required)|too (large|big)|size`)
+)
+
+// isTransient reports whether err comes from a rate limit, or from a server that doesn't have the latest block yet.
+func isTransient(err error) bool {
+	if response, ok := errors.AsType[rpc.HTTPError](err); ok && response.StatusCode == http.StatusTooManyRequests {
+		return true
+	}
+	if response, ok := errors.AsType[rpc.Error](err); ok {
+		if code := response.ErrorCode(); code == codeLimitExceeded || code == http.StatusTooManyRequests {
+			return true
+		}
+	}
+	return rateLimitText.MatchString(err.Error()) || missingBlockText.MatchString(err.Error())
+}
+
+// isFaultOfCall reports whether a call reverted, or was too large and must be split.
+func isFaultOfCall(err error) bool {
+	err = contracts.PlainError(err, "")
+	_, reverted := errors.AsType[contracts.Refusal](err)
+	return reverted || tooLargeText.MatchString(err.Error())
+}
+
+// locked waits until the chain is free or ctx is canceled, then runs call.
+func locked[T any](ctx context.Context, c *sharedChain, call func() (T, error)) (T, error) {
+	if err := c.calls.Acquire(ctx, 1); err != nil {
+		var zero T
+		return zero, err
+	}
+	defer c.calls.Release(1)
+	return call()
+}
+
+func (c *sharedChain) ChainID(ctx context.Context) (*big.Int, error) {
+	return request(ctx, c, func() (*big.Int, error) { return c.chain.ChainID(ctx) })
+}
+
+func (c *sharedChain) HeaderByNumber(ctx context.Context, block *big.Int) (*types.Header, error) {
+	return request(ctx, c, func() (*types.Header, error) { return c.chain.HeaderByNumber(ctx, block) })
+}
+
+func (c *sharedChain) NonceAt(ctx context.Context, account common.Address, block *big.Int) (uint64, error) {
+	return readAt(ctx, c, block, func() (uint64, error) { return c.chain.NonceAt(ctx, account, block) })
+}
+
+func (c *sharedChain) BalanceAt(ctx context.Context, account common.Address, block *big.Int) (*big.Int, error) {
+	return readAt(ctx, c, block, func() (*big.Int, error) { return c.chain.BalanceAt(ctx, account, block) })
+}
+
+func (c *sharedChain) CodeAt(ctx context.Context, account common.Address, block *big.Int) ([]byte, error) {
+	return readAt(ctx, c, block, func() ([]byte, error) { return c.chain.CodeAt(ctx, account, block) })
+}
+
+func (c *sharedChain) CallContract(ctx context.Context, call ethereum.CallMsg, block *big.Int) ([]byte, error) {
+	return readAt(ctx, c, block, func() ([]byte, error) { return c.chain.CallContract(ctx, call, block) })
+}
+
+func (c *sharedChain) EstimateGas(ctx context.Context, call ethereum.CallMsg) (uint64, error) {
+	return request(ctx, c, func() (uint64, error) { return c.chain.EstimateGas(ctx, call) })
+}
+
+func (c *sharedChain) SuggestGasPrice(ctx context.Context) (*big.Int, error) {
+	return request(ctx, c, func() (*big.Int, error) { return c.chain.SuggestGasPrice(ctx) })
+}
+
+func (c *sharedChain) SuggestGasTipCap(ctx context.Context) (*big.Int, error) {
+	return request(ctx, c, func() (*big.Int, error) { return c.chain.SuggestGasTipCap(ctx) })
+}
+
+func (c *sharedChain) SendTransaction(ctx context.Context, tx *types.Transaction) error {
+	_, err := request(ctx, c, func() (struct{}, error) { return struct{}{}, c.chain.SendTransaction(ctx, tx) })
+	return err
+}
+
+func (c *sharedChain) FeeHistory(
+	ctx context.Context, blocks uint64, last *big.Int, percentiles []float64,
+) (*ethereum.FeeHistory, error) {
+	return request(ctx, c, func() (*ethereum.FeeHistory, error) {
+		return c.chain.FeeHistory(ctx, blocks, last, percentiles)
+	})
+}
+
+func (c *sharedChain) Receipt(ctx context.Context, hash common.Hash) (*evmrpc.Receipt, error) {
+	return request(ctx, c, func() (*evmrpc.Receipt, error) { return c.chain.Receipt(ctx, hash) })
+}
