@@ -26,8 +26,6 @@ const (
 	// briefWait limits one try for a table lock, because every query on the table queues behind it. Autovacuum yields
 	// after one second, and a node waits two for a read.
 	briefWait = 1500 * time.Millisecond
-	// longestWait limits a try on a table that is never free. A node waits 20 seconds for an insert.
-	longestWait = 15 * time.Second
 	// tryPause lets that queue drain before the next try.
 	tryPause = 3500 * time.Millisecond
 
@@ -59,22 +57,21 @@ func begin(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
 
 // retryOnLock repeats a transaction until it gets its locks, for up to lockTimeout. Each try waits briefly.
 //
-// If queries always overlap, the table is never free. So once every session that was in the way has finished, the next
-// try waits as long as they took, up to longestWait. While a backup remains in the way, the waits stay brief.
+// If queries always overlap, the table is never free. So once every session that was in the way has finished, the last
+// try waits for all of lockTimeout. While a backup remains in the way, the waits stay brief.
 func retryOnLock(try func(wait time.Duration) error, pause func(), holders func() []string) error {
 	deadline := time.Now().Add(lockTimeout)
 	err := try(briefWait)
+	if !isLockTimeout(err) {
+		return err
+	}
+	inTheWay := holders()
 	for isLockTimeout(err) && time.Now().Before(deadline) {
-		inTheWay, since := holders(), time.Now()
-		for stillThere := true; stillThere && isLockTimeout(err) && time.Now().Before(deadline); {
-			pause()
-			wait := briefWait
-			stillThere = slices.ContainsFunc(holders(), func(h string) bool { return slices.Contains(inTheWay, h) })
-			if !stillThere {
-				wait = min(briefWait+time.Since(since), longestWait)
-			}
-			err = try(wait)
+		pause()
+		if !slices.ContainsFunc(holders(), func(h string) bool { return slices.Contains(inTheWay, h) }) {
+			return explainLockTimeout(try(lockTimeout))
 		}
+		err = try(briefWait)
 	}
 	return explainLockTimeout(err)
 }

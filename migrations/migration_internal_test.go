@@ -46,24 +46,27 @@ func TestLockTimeoutErrorNamesTheCause(t *testing.T) {
 	}
 }
 
-func TestLockIsAwaitedOnlyAsLongAsQueriesTake(t *testing.T) {
+func TestLockIsAwaitedBrieflyUnlessTheTableIsNeverFree(t *testing.T) {
 	t.Parallel()
 	const second = time.Second
 	type session struct{ from, until time.Duration }
-	var queries []session // each takes 6 seconds, and they overlap
-	for from := -5 * second; from < 5*time.Minute; from += 2 * second {
-		queries = append(queries, session{from, from + 6*second})
+	overlapping := func(length time.Duration) (queries []session) {
+		for from := second - length; from < 5*time.Minute; from += length / 3 {
+			queries = append(queries, session{from, from + length})
+		}
+		return queries
 	}
+	backup := session{0, time.Hour}
 	for name, c := range map[string]struct {
 		sessions          []session
 		succeeds          bool
 		within, maxQueued time.Duration
 	}{
-		"short backup":        {[]session{{0, 20 * second}}, true, 25 * second, briefWait},
-		"long backup":         {[]session{{0, time.Hour}}, false, 70 * second, briefWait},
-		"staggered backups":   {[]session{{0, 40 * second}, {20 * second, time.Hour}}, false, 80 * second, longestWait},
-		"busy table":          {queries, true, 20 * second, 6 * second},
-		"busy, then a backup": {append([]session{{5 * second, time.Hour}}, queries...), false, 70 * second, 12 * second},
+		"short backup":          {[]session{{0, 20 * second}}, true, 25 * second, briefWait},
+		"long backup":           {[]session{backup}, false, 70 * second, briefWait},
+		"short queries":         {overlapping(6 * second), true, 20 * second, 6 * second},
+		"long queries":          {overlapping(45 * second), true, 100 * second, 45 * second},
+		"backup during queries": {append(overlapping(6*second), backup), false, 70 * second, briefWait},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
