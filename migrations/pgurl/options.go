@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -31,8 +30,9 @@ func applyClientOptions(c *pgconn.Config) error {
 	if name := cmp.Or(c.RuntimeParams["application_name"], take(c, "fallback_application_name")); name != "" {
 		c.RuntimeParams["application_name"] = name
 	}
+	ignoreWaivedRequirements(c)
 	applyKeepalives(c)
-	return cmp.Or(rejectUnenforceable(c), applyHostaddr(c), applyTLSVersions(c))
+	return cmp.Or(applyHostaddr(c), applyTLSVersions(c))
 }
 
 // take removes an option from the settings that go to the server, and returns its value.
@@ -42,24 +42,20 @@ func take(c *pgconn.Config, name string) string {
 	return value
 }
 
-// rejectUnenforceable returns an error if the URL has a security requirement that pgx can't meet.
-func rejectUnenforceable(c *pgconn.Config) error {
-	const withoutRevocation = "remove it to connect without checking for revoked certificates"
-	for _, option := range []struct {
-		name, fix string
-		optional  []string // the values that require nothing
-	}{
-		{"gssencmode", "remove it, and encrypt the connection with sslmode=verify-full", []string{"disable", "prefer"}},
-		{"requiressl", "replace it with sslmode=require", []string{"0"}},
-		{"requirepeer", "remove it to connect without checking which user runs the server", nil},
-		{"sslcrl", withoutRevocation, nil},
-		{"sslcrldir", withoutRevocation, nil},
+// ignoreWaivedRequirements removes the security options that pgx can't enforce, if their value requires nothing. With
+// any other value, the server rejects the option by name, unless its operator has set up a pooler to ignore it.
+func ignoreWaivedRequirements(c *pgconn.Config) {
+	for name, waivers := range map[string][]string{
+		"gssencmode":  {"", "disable", "prefer"},
+		"requiressl":  {"", "0"},
+		"requirepeer": {""},
+		"sslcrl":      {""},
+		"sslcrldir":   {""},
 	} {
-		if value := take(c, option.name); value != "" && !slices.Contains(option.optional, value) {
-			return fmt.Errorf("cannot enforce %s; %s", option.name, option.fix)
+		if slices.Contains(waivers, c.RuntimeParams[name]) {
+			take(c, name)
 		}
 	}
-	return nil
 }
 
 // applyKeepalives configures TCP keepalives. A value that is missing or invalid keeps Go's default.

@@ -42,15 +42,25 @@ func TestClientOptionsAreNotSentToTheServer(t *testing.T) {
 	}
 }
 
-func TestUnenforceableOptionsAreRejected(t *testing.T) {
+// Postgres rejects these, so they are never ignored in silence. A pooler may be set up to ignore them.
+func TestUnenforceableOptionsAreLeftToTheServer(t *testing.T) {
+	t.Parallel()
+	for _, option := range []string{
+		"gssencmode=require", "gssencmode=requier", "requiressl=1", "sslcrl=crl.pem", "sslcrldir=crl", "requirepeer=postgres",
+	} {
+		config, err := pgurl.Parse("postgres://u:p@h/d?" + option)
+		if err != nil {
+			t.Fatalf("%s: %v", option, err)
+		}
+		if name, want, _ := strings.Cut(option, "="); config.ConnConfig.RuntimeParams[name] != want {
+			t.Errorf("%s: the server gets %v, want the option among them", option, config.ConnConfig.RuntimeParams)
+		}
+	}
+}
+
+func TestInvalidOptionsAreRejected(t *testing.T) {
 	t.Parallel()
 	for option, want := range map[string]string{
-		"gssencmode=require":             "gssencmode…remove…sslmode=verify-full",
-		"gssencmode=requier":             "gssencmode…remove",
-		"requiressl=1":                   "requiressl…sslmode=require",
-		"sslcrl=/etc/crl.pem":            "sslcrl…remove",
-		"sslcrldir=/etc/crl":             "sslcrldir…remove",
-		"requirepeer=postgres":           "requirepeer…remove",
 		"ssl_min_protocol_version=TLSv9": "ssl_min_protocol_version…TLSv1.3",
 		"hostaddr=192.0.2.7,192.0.2.8":   "hostaddr…remove",
 		"hostaddr=192.0.2.7&host=/tmp":   "hostaddr…remove",
