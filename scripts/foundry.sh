@@ -26,17 +26,7 @@ need_forge() {
   npm_install deploy/contracts
   forge=$(compgen -G "$tmp/test/onchain/node_modules/@foundry-rs/forge-*/bin") || die "npm has no forge for this platform"
   PATH=$forge:$tmp/deploy/contracts/node_modules/.bin:$PATH
-  # solcjs formats its version differently, prints notes before its JSON, and is unreliable with pipes.
-  cat >"$tmp/solc" <<'END'
-#!/bin/sh -e
-[ "$1" != --version ] || exec echo "Version: $(solcjs --version | cut -d. -f1-4)"
-file=$(mktemp "$0.XXXXXX")
-cat >"$file"
-solcjs --standard-json <"$file" >"$file.json"
-sed '/^>>>/d' "$file.json"
-END
-  chmod +x "$tmp/solc"
-  export FOUNDRY_SOLC=$tmp/solc FOUNDRY_OFFLINE=true FOUNDRY_OUT=$tmp/out FOUNDRY_CACHE_PATH=$tmp/cache
+  export FOUNDRY_SOLC=$PWD/scripts/solc.sh FOUNDRY_OFFLINE=true FOUNDRY_OUT=$tmp/out FOUNDRY_CACHE_PATH=$tmp/cache
 }
 
 main() {

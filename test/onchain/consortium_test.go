@@ -4,7 +4,6 @@ package onchain_test
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -66,17 +65,6 @@ type consortium struct {
 	relay, customer *party
 	owner           *safe
 	customerIsLate  atomic.Bool // the customer's mirror is expected to miss prices
-}
-
-// guide returns the first block of a guide that contains text. replacements are pairs of a placeholder and its value.
-func (c *consortium) guide(name, text string, replacements ...string) string {
-	c.t.Helper()
-	blocks := blocksOf(c.read("../../docs/guides/" + name + ".md"))
-	i := slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, text) })
-	if i < 0 {
-		c.t.Fatalf("no block in %s.md contains %q", name, text)
-	}
-	return strings.TrimSpace((&page{t: c.t, blocks: blocks[i:]}).next(text, replacements...))
 }
 
 func (c *consortium) newParty(name string) *party {
@@ -179,13 +167,7 @@ func (c *consortium) found() {
 
 // deployContract deploys the contract, and hands it to the members' multisig.
 func (c *consortium) deployContract() {
-	port := cluster.FreePort(c.t)
-	c.start(fmt.Sprint("anvil --quiet --block-time 1 --port ", port))
-	key := make([]byte, 32)
-	_, _ = rand.Read(key) // never fails
-	c.run(c.guide("contracts", "export ETH_RPC_URL",
-		"https://RPC", fmt.Sprint("http://127.0.0.1:", port), "0xYOURKEY", fmt.Sprintf("%#x", key)))
-	c.await("cast rpc anvil_setBalance $OWNER 0xffffffffffffffff")
+	c.startChain(defaultRules, &page{t: c.t, blocks: blocksOf(c.read("../../docs/guides/contracts.md"))})
 	c.run(c.guide("contracts", "contract deploy"))
 	c.owner = c.deploySafe(4, 3)
 	output := c.run(c.guide("contracts", "transferOwnership", "0xYOURSAFE", c.owner.address))

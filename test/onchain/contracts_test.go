@@ -29,17 +29,18 @@ type operator struct {
 }
 
 // The test runs every command block in docs/guides/contracts.md in order, and the consumer in docs/guides/solidity.md.
+// Its chain has the oldest supported rules. The consortium's and the TypeScript client's tests use anvil's default.
 func TestContractGuidesWorkEndToEnd(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	guide := openPage(t, s.read("../../docs/guides/contracts.md"))
 	o := &operator{shell: s, page: guide, nodes: map[string]func(){}}
 	o.startNetwork()
-	o.deploy()
+	o.deploy(berlinRules)
 	o.pushFirstPrice()
 	o.readFromSolidity()
 	o.transferToMultisig()
-	o.run("cast send $CONTRACT $(gossip-price contract check acme --max-age 3m --data) --private-key $KEY")
+	o.run("cast send $LEGACY $CONTRACT $(gossip-price contract check acme --max-age 3m --data) --private-key $KEY")
 	o.changeRoster()
 	o.revoke()
 	o.expect(o.run("cast call $CONTRACT 'settings()(address[],uint8,uint32)'"), "\n180\n") // both kept the raised maxAge
@@ -72,14 +73,29 @@ func (o *operator) createNetwork(source string) {
 		cluster.FreePort(o.t), source, api))
 }
 
-func (o *operator) deploy() {
-	port := cluster.FreePort(o.t)
-	o.start(fmt.Sprint("anvil --quiet --block-time 1 --port ", port))
+// The rules of a chain, as flags for anvil.
+const (
+	defaultRules = ""
+	berlinRules  = "--hardfork berlin" // without EIP-1559, PUSH0 and MCOPY
+)
+
+// startChain starts a chain, and runs the contract guide's first block, which is the page's next, with a funded key.
+func (s *shell) startChain(rules string, guide *page) {
+	port := cluster.FreePort(s.t)
+	url := fmt.Sprint("http://127.0.0.1:", port)
+	s.start(fmt.Sprintf("anvil --quiet --block-time 1 --port %d %s", port, rules))
+	s.await("cast chain-id --rpc-url " + url)
 	key := make([]byte, 32)
 	_, _ = rand.Read(key) // never fails
-	o.run(o.page.next("export ETH_RPC_URL",
-		"https://RPC", fmt.Sprint("http://127.0.0.1:", port), "0xYOURKEY", fmt.Sprintf("%#x", key)))
-	o.await("cast rpc anvil_setBalance $OWNER 0xffffffffffffffff")
+	s.run(guide.next("export ETH_RPC_URL", "https://RPC", url, "0xYOURKEY", fmt.Sprintf("%#x", key)))
+	s.run("cast rpc anvil_setBalance $OWNER 0xffffffffffffffff")
+	if rules == defaultRules {
+		s.run(`[ -z "$LEGACY" ]`) // a legacy transaction would get stuck if the base fee rose
+	}
+}
+
+func (o *operator) deploy(rules string) {
+	o.startChain(rules, o.page)
 	o.expect(o.run(o.page.next("contract deploy")), matchesRoster)
 	o.run(o.page.next("contract feed"))
 }
@@ -92,9 +108,16 @@ func (o *operator) pushFirstPrice() {
 	if len(price) != len(answer)+10 || !strings.HasPrefix(price, answer) {
 		o.t.Errorf("the contract's price is %s and the feed's is %s, want the same value with 10 fewer decimals", price, answer)
 	}
-	keygenOutput := o.run("mkdir -p .gossip-price; gossip-price keygen --out .gossip-price/relay.key")
-	o.run("cast rpc anvil_setBalance " + regexp.MustCompile(`0x\w{40}`).FindString(keygenOutput) + " 0xffffffffffffffff")
-	o.start("GP_RELAYHEARTBEAT=1s " + o.page.next("gossip-price relay", "127.0.0.1:9001", o.freeAddress()))
+	o.page.next("gossip-price relay") // startRelay runs this block
+	o.startRelay()
+}
+
+// startRelay funds and starts the guide's relay, which pushes every round.
+func (o *operator) startRelay() {
+	payer := o.find(`0x\w{40}`, o.run("mkdir -p .gossip-price; gossip-price keygen --out .gossip-price/relay.key"))
+	o.run("cast rpc anvil_setBalance " + payer + " 0xffffffffffffffff")
+	relay := o.guide("contracts", "gossip-price relay", "127.0.0.1:9001", o.freeAddress())
+	o.start("GP_RELAYHEARTBEAT=1s " + relay)
 }
 
 // readFromSolidity compiles, deploys and calls the consumer in the Solidity guide.
@@ -107,7 +130,7 @@ func (o *operator) readFromSolidity() {
 		o.check(os.WriteFile(filepath.Join(o.dir, name), []byte(text), 0o600))
 	}
 	// All recorded prices are between $3,000 and $3,999.
-	if usd := o.run(guide.next("solcjs")); !regexp.MustCompile(`(?m)^3\d{21} `).MatchString(usd) {
+	if usd := o.run(guide.next("forge inspect")); !regexp.MustCompile(`(?m)^3\d{21} `).MatchString(usd) {
 		o.t.Errorf("toUsd(1 ether) printed %s, want $3,000 to $3,999 with 18 decimals", usd)
 	}
 	guide.next("oracle.read(") // TestConsumerAcceptsTypeScriptReports runs these two
@@ -141,14 +164,15 @@ func (o *operator) transferToMultisig() {
 
 	o.run("gossip-price org change accepted --add node9 --remove node1 --at +48h")
 	schedule := o.mustFail(strings.TrimSpace(review) + " 2>/dev/null")
-	o.expect(o.mustFail("cast send $CONTRACT --private-key $KEY "+schedule),
+	o.expect(o.mustFail("cast send $LEGACY $CONTRACT --private-key $KEY "+schedule),
 		strings.TrimSpace(o.run("cast sig 'OwnableUnauthorizedAccount(address)'")))
 	approve(schedule)
 	o.expect(o.run(review), matchesRoster)
 
 	approve(o.mustFail("gossip-price contract check acme --data 2>/dev/null"))
 	approve(o.run("cast calldata 'transferOwnership(address)' $OWNER"))
-	o.run("cast send $CONTRACT 'acceptOwnership()' --private-key $KEY; gossip-price contract check acme --owner $OWNER")
+	o.run("cast send $LEGACY $CONTRACT 'acceptOwnership()' --private-key $KEY")
+	o.run("gossip-price contract check acme --owner $OWNER")
 }
 
 func (o *operator) mustFail(script string) string {

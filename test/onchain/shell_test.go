@@ -28,17 +28,24 @@ type shell struct {
 	variables []string
 }
 
-// newShell returns a shell in an empty directory, with gossip-price, solcjs, anvil and cast on its PATH.
+// newShell returns a shell in an empty directory, with gossip-price, solcjs and Foundry on its PATH.
 func newShell(t *testing.T) *shell {
 	t.Helper()
 	s := &shell{t: t, dir: t.TempDir()}
 	s.modules = s.npmInstall(".")
 	path := []string{filepath.Dir(cluster.Build(t)), filepath.Join(s.npmInstall("../../deploy/contracts"), ".bin")}
-	for _, tool := range []string{"anvil", "cast"} { // skip their npm wrappers, which don't forward a kill
+	for _, tool := range []string{"anvil", "cast", "forge"} { // skip their npm wrappers, which don't forward a kill
 		platform := strings.Join([]string{tool, runtime.GOOS, runtime.GOARCH}, "-")
 		path = append(path, filepath.Join(s.modules, "@foundry-rs", platform, "bin"))
 	}
-	s.variables = []string{"HOME=" + s.dir, "PATH=" + strings.Join(append(path, os.Getenv("PATH")), ":")}
+	solc, err := filepath.Abs("../../scripts/solc.sh")
+	s.check(err)
+	s.variables = []string{
+		"HOME=" + s.dir,
+		"PATH=" + strings.Join(append(path, os.Getenv("PATH")), ":"),
+		"FOUNDRY_SOLC=" + solc,
+		"FOUNDRY_OFFLINE=true",
+	}
 	return s
 }
 
@@ -178,4 +185,15 @@ func (p *page) next(text string, replacements ...string) string {
 		block = strings.ReplaceAll(block, pair[0], pair[1])
 	}
 	return block
+}
+
+// guide returns the first block of a guide that contains text. replacements are pairs of a placeholder and its value.
+func (s *shell) guide(name, text string, replacements ...string) string {
+	s.t.Helper()
+	blocks := blocksOf(s.read("../../docs/guides/" + name + ".md"))
+	i := slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, text) })
+	if i < 0 {
+		s.t.Fatalf("no block in %s.md contains %q", name, text)
+	}
+	return strings.TrimSpace((&page{t: s.t, blocks: blocks[i:]}).next(text, replacements...))
 }

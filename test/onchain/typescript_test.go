@@ -74,7 +74,7 @@ func TestConsumerAcceptsTypeScriptReports(t *testing.T) {
 	o := &operator{shell: s, page: deployment, nodes: map[string]func(){}}
 	others := []string{"SOL-USD", "ETH2-USD", "1INCH-USD", "BTC-USD", "ETHW-USD"}
 	o.startNetwork(others...)
-	o.deploy()
+	o.deploy(defaultRules)
 	o.await("gossip-price calldata latest --pairs ETH-USD," + strings.Join(others, ","))
 	if usd := o.run("node app.mjs ETH-USD " + strings.Join(others, " ")); !regexp.MustCompile(`(?m)^3\d{21}n$`).MatchString(usd) {
 		t.Errorf("toUsd(1 ether) printed %s, want $3,000 to $3,999 with 18 decimals", usd)

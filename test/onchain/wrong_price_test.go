@@ -3,7 +3,6 @@
 package onchain_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -29,10 +28,8 @@ func TestWrongPriceStaysClearedOnlyAfterMaxAge(t *testing.T) {
 	o.createNetwork(source)
 	o.restartNodes(both)
 	o.start("sh acme/local.sh bootstrap") // only now, because restartNodes briefly removes network.env
-	o.deploy()
-	payer := o.find(`0x\w{40}`, o.run("mkdir -p .gossip-price; gossip-price keygen --out .gossip-price/relay.key"))
-	o.run("cast rpc anvil_setBalance " + payer + " 0xffffffffffffffff")
-	o.start(fmt.Sprintf("GP_RELAYHEARTBEAT=1s GP_APIADDR=%s gossip-price relay acme", o.freeAddress()))
+	o.deploy(berlinRules)
+	o.startRelay()
 	price := strings.Fields(o.await(latest))[0]
 
 	o.restartNodes("ETH-USD")
