@@ -81,7 +81,8 @@ func (s *Sender) chooseGas(ctx context.Context, call ethereum.CallMsg, prices in
 	}
 	gas := estimate + estimate*s.gasMargin/100
 	blockLimit := cmp.Or(s.account.Head.GasLimit, math.MaxUint64) // some chains report none
-	most := blockLimit / 2                                        // blocks are half full on average, so a larger transaction could stay pending for a long time
+	// Blocks are half full on average, so a larger transaction could stay pending for a long time.
+	most := blockLimit / 2
 	if s.mayCapGas(estimate, prices) {
 		most = min(most, params.MaxTxGas)
 	}
