@@ -25,6 +25,9 @@ import (
 // chainTimeout is the total time allowed for a command's RPC requests.
 const chainTimeout = 30 * time.Second
 
+// legacyHelp is for the commands whose examples use cast.
+const legacyHelp = "\n\nOn a chain without EIP-1559, add --legacy to 'cast send'."
+
 func rpcFlag(f *pflag.FlagSet) {
 	cli.TextFlag(f, new(string), "rpc", "JSON-RPC `URL` of the chain (default GP_RELAYRPC or GP_RELAYRPC_FILE)")
 }

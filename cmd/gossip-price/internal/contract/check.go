@@ -62,7 +62,7 @@ Calls that change the roster keep the contract's maxAge, unless you pass
 --max-age. Once the roster matches, a maxAge that is too short to last from one
 price to the next counts as a difference. A maxAge more than 10 minutes above
 the default always does, unless --max-age names it. The owner may have chosen
-that value, so --data prints the call that lowers it only with --max-age.` + networkHelp,
+that value, so --data prints the call that lowers it only with --max-age.` + legacyHelp + networkHelp,
 		Example: `  gossip-price contract check acme --rpc https://RPC --contract 0x..
   gossip-price contract check roster.txt --network acme --interval 10m --json
 

@@ -51,9 +51,7 @@ func deployCommand(env *cli.Env) *cobra.Command {
 		Long: `Print the transaction data to deploy a GossipPrice contract with the roster's
 current members. The data goes to stdout and a summary to stderr. If the roster
 has upcoming changes, run 'contract check' afterward to get the calls that
-schedule them.
-
-On a chain without EIP-1559, add --legacy to 'cast send'.` + networkHelp,
+schedule them.` + legacyHelp + networkHelp,
 		Example: `  data=$(gossip-price contract deploy acme --owner 0x..) &&
     cast send --private-key KEY --create $data
   gossip-price contract deploy roster.txt --network acme --interval 1m \

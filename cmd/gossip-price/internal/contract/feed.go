@@ -41,9 +41,7 @@ func feedCommand(env *cli.Env) *cobra.Command {
 		Long: `Print the transaction data to deploy a PriceFeed contract, which exposes one
 pair through Chainlink's AggregatorV3Interface. CONTRACT is the address of the
 GossipPrice contract that the feed reads from. If an RPC URL is configured, the
-command first checks that this contract supports feeds.
-
-On a chain without EIP-1559, add --legacy to 'cast send'.`,
+command first checks that this contract supports feeds.` + legacyHelp,
 		Example: `  data=$(gossip-price contract feed 0x.. --pair ETH-USD) &&
     cast send --private-key KEY --create $data
   gossip-price contract feed 0x.. --pair BTC-ETH --decimals 18 --json`,

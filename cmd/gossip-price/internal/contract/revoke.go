@@ -59,7 +59,7 @@ fix. Otherwise, stop the pair, wait out maxAge, and pass --wrong-price, which
 needs no stolen key and clears every pair. See docs/guides/contracts.md.
 
 The call also sets maxAge. To keep the contract's value, set GP_RELAYRPC and
-GP_RELAYCONTRACT so that the command can read it, or pass it as --max-age.` + networkHelp,
+GP_RELAYCONTRACT so that the command can read it, or pass it as --max-age.` + legacyHelp + networkHelp,
 		Example: `  data=$(gossip-price contract revoke acme --stolen node1,node2,node3) &&
     cast send CONTRACT $data --ledger
   gossip-price contract revoke acme --stolen node1 --keep-prices --json

@@ -23,9 +23,7 @@ them. The calldata goes to stdout, one call per line, and a summary to stderr.
 
 This command does not query the chain. It assumes that the contract has the
 roster's current members and no scheduled changes. Use 'contract check' to work
-from the contract's actual state.
-
-On a chain without EIP-1559, add --legacy to 'cast send'.` + networkHelp,
+from the contract's actual state.` + legacyHelp + networkHelp,
 		Example: `  for data in $(gossip-price contract schedule acme); do
     cast send CONTRACT $data --ledger
   done
