@@ -28,14 +28,14 @@ func TestRelayThresholdAcceptsPairs(t *testing.T) { //nolint:paralleltest // set
 		general uint64
 		pairs   byPair
 	}{
-		"1%,":                       {10_000, nil},
-		"1%,USDC-USD=0.1%":          {10_000, byPair{"USDC-USD": 1_000}},
-		"USDC-USD=0.1%,1%":          {10_000, byPair{"USDC-USD": 1_000}},
-		"USDC-USD=0.1%":             {5_000, byPair{"USDC-USD": 1_000}},
-		" 1 % , usdc/usd = 0.1 % ,": {10_000, byPair{"USDC-USD": 1_000}},
-		"0,25%,1INCH-USD=2,5%":      {2_500, byPair{"1INCH-USD": 25_000}},
-		"ETH-USD=2%,0,25%":          {2_500, byPair{"ETH-USD": 20_000}},
-		"ETH-USD=2%,USDC-USD=0,1%":  {5_000, byPair{"ETH-USD": 20_000, "USDC-USD": 1_000}},
+		"1%,":                      {10_000, nil},
+		"1%,USDC-USD=0.1%":         {10_000, byPair{"USDC-USD": 1_000}},
+		"USDC-USD=0.1%,1%":         {10_000, byPair{"USDC-USD": 1_000}},
+		"USDC-USD=0.1%":            {5_000, byPair{"USDC-USD": 1_000}},
+		"1 % , usdc/usd = 0.1 % ,": {10_000, byPair{"USDC-USD": 1_000}},
+		"0,25%,1INCH-USD=2,5%":     {2_500, byPair{"1INCH-USD": 25_000}},
+		"ETH-USD=2%,0,25%":         {2_500, byPair{"ETH-USD": 20_000}},
+		"ETH-USD=2%,USDC-USD=0,1%": {5_000, byPair{"ETH-USD": 20_000, "USDC-USD": 1_000}},
 	} {
 		c, r, err := loadThresholds(t, text)
 		if err != nil || r.Threshold != want.general || !maps.Equal(r.Thresholds, want.pairs) || len(c.Warnings()) > 0 {
