@@ -224,8 +224,8 @@ func (c *comparison) plan(state contractState, network contractNetwork, now time
 	return rosterOnly
 }
 
-// planLongMaxAge counts a maxAge far above the default as a difference. A script that sends every call must not
-// lower it, because a slow chain may need it, so the call that does carries a warning.
+// planLongMaxAge counts a maxAge far above the default as a difference. A slow chain may need it, so the call that
+// lowers it carries a warning, which keeps the call out of --data.
 func (c *comparison) planLongMaxAge(rosterOnly, lowering contracts.Plan, standard time.Duration) contracts.Plan {
 	seconds := int64(standard / time.Second)
 	c.Warnings = append(c.Warnings, fmt.Sprintf("anyone can push or read a signed price that is up to %d s old; "+
