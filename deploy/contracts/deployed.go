@@ -213,8 +213,17 @@ func (d *Deployed) fetchBatch(ctx context.Context, block *big.Int, pairs []price
 	return calls.Wait()
 }
 
-// isRejection reports whether the RPC responded to a call with an error.
+// temporary is an error that can tell whether it will pass, as a rate limit does.
+type temporary interface {
+	error
+	Temporary() bool
+}
+
+// isRejection reports whether the RPC responded with an error that a smaller call might avoid.
 func isRejection(err error) bool {
+	if passing, ok := errors.AsType[temporary](err); ok && passing.Temporary() {
+		return false
+	}
 	_, unreachable := errors.AsType[*url.Error](err)
 	return err != nil && !unreachable && !errors.Is(err, ErrNoContract)
 }

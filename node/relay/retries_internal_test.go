@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum"
+
+	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
 func TestPricesArriveDespiteARateLimit(t *testing.T) {
@@ -51,7 +53,7 @@ func TestOnlyTransientErrorsAreRetried(t *testing.T) {
 	})
 }
 
-func TestReadAtABlockIsRetriedUnlessTheCallIsAtFault(t *testing.T) {
+func TestReadAtABlockIsRetriedUnlessItMustFailAgain(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		for name, test := range map[string]struct {
@@ -63,6 +65,7 @@ func TestReadAtABlockIsRetriedUnlessTheCallIsAtFault(t *testing.T) {
 			"unknown words":   {reject("E1042"), 4},
 			"gateway":         {respond(http.StatusBadGateway, "<style>all: revert"), 4},
 			"revert":          {reject("execution reverted"), 1},
+			"pruned":          {reject("missing trie node 9a1f (path )"), 1},
 			"has to be split": {reject("out of gas"), 1},
 		} {
 			provider := w.newRPC()
@@ -73,4 +76,33 @@ func TestReadAtABlockIsRetriedUnlessTheCallIsAtFault(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A smaller read or a lower bid would only use up more of the quota.
+func TestOverloadedProviderGetsNoExtraRequests(t *testing.T) {
+	t.Parallel()
+	limitExceeded := func(*call) rpcResponse { return rpcResponse{Error: &rpcError{Code: -32005, Message: "no"}} }
+	with(t, newContract, func(w *world) {
+		r := w.startReady()
+		r.rpc.set(on("eth_call", limitExceeded))
+		before := len(r.rpc.received("eth_call"))
+		_, err := r.contract.Newest(w.t.Context(), big.NewInt(1), storetest.Pairs(200))
+		if got := len(r.rpc.received("eth_call")) - before; err == nil || got != 1+len(retryPauses) {
+			w.t.Errorf("got error %v after %d calls, want an error after one call and its retries", err, got)
+		}
+	})
+	for name, fault := range map[string]rpcHandler{"quota": limitExceeded, "outage": respond(http.StatusBadGateway, "")} {
+		with(t, newContract, func(w *world) {
+			r := w.startWithRPC(on(sendMethod, lose))
+			w.deliver("3000", r)
+			r.rpc.set(on(sendMethod, fault))
+			first, before := r.rpc.sent()[0], len(r.rpc.sent())
+			w.wait(time.Minute)
+			for _, tx := range r.rpc.sent()[before:] {
+				if tx.GasFeeCap().Cmp(first.GasFeeCap()) <= 0 {
+					w.t.Fatalf("%s: got a bid of %s wei after %s, want only raises", name, tx.GasFeeCap(), first.GasFeeCap())
+				}
+			}
+		})
+	}
 }

@@ -52,6 +52,9 @@ func retry[T any](ctx context.Context, c *sharedChain, mayPass func(error) bool,
 		}
 	}
 	c.exhausted.Store(isWorthRepeating(err))
+	if err != nil && isTransient(err) && !mustRecur(err) {
+		return result, evmrpc.TemporaryError{Cause: err}
+	}
 	return result, err
 }
 
@@ -67,7 +70,7 @@ func readAt[T any](ctx context.Context, c *sharedChain, block *big.Int, call fun
 	if block == nil {
 		return request(ctx, c, call)
 	}
-	return retry(ctx, c, func(err error) bool { return isTransient(err) || !isFaultOfCall(err) }, call)
+	return retry(ctx, c, func(err error) bool { return isTransient(err) || !mustRecur(err) }, call)
 }
 
 // codeLimitExceeded is the JSON-RPC error code for a rate limit in EIP-1474.
@@ -77,6 +80,7 @@ var (
 	rateLimitText    = regexp.MustCompile(`(?i)rate.?limit|too many requests|request limit`)
 	missingBlockText = regexp.MustCompile(`(?i)(header|block)( \S+)? not found|unknown block|beyond head`)
 	tooLargeText     = regexp.MustCompile(`(?i)out ?of ?gas|gas (limit|cap|required)|too (large|big)|size`)
+	prunedText       = regexp.MustCompile(`(?i)missing trie node|pruned|historical state`)
 )
 
 // isTransient reports whether err comes from a rate limit, or from a server that doesn't have the latest block yet.
@@ -92,11 +96,11 @@ func isTransient(err error) bool {
 	return rateLimitText.MatchString(err.Error()) || missingBlockText.MatchString(err.Error())
 }
 
-// isFaultOfCall reports whether a call reverted, or was too large and must be split.
-func isFaultOfCall(err error) bool {
+// mustRecur reports whether a call reverted, was too large, or needs a state that the server has discarded.
+func mustRecur(err error) bool {
 	err = contracts.PlainError(err, "")
 	_, reverted := errors.AsType[contracts.Refusal](err)
-	return reverted || tooLargeText.MatchString(err.Error())
+	return reverted || tooLargeText.MatchString(err.Error()) || prunedText.MatchString(err.Error())
 }
 
 // locked waits until the chain is free or ctx is canceled, then runs call.

@@ -147,3 +147,16 @@ func callObject(call ethereum.CallMsg) map[string]any {
 	}
 	return object
 }
+
+// TemporaryError marks an error that says nothing about the request, such as a rate limit. Changing the request
+// wouldn't help.
+type TemporaryError struct{ Cause error }
+
+// Error implements error.
+func (e TemporaryError) Error() string { return e.Cause.Error() }
+
+// Unwrap returns the cause.
+func (e TemporaryError) Unwrap() error { return e.Cause }
+
+// Temporary tells contracts.Deployed not to split a read.
+func (TemporaryError) Temporary() bool { return true }

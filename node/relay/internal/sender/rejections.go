@@ -11,6 +11,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/node/relay/internal/evmrpc"
 )
 
 // This file decides what to do after the RPC has rejected a transaction. The error's wording only selects what to try
@@ -121,9 +122,10 @@ func isUnderbid(err error) bool {
 // with no other known cause.
 func mayForbidRaise(err error) bool {
 	status, isHTTP := errors.AsType[rpc.HTTPError](err)
-	isRejection := isRPCError(err) || isHTTP && status.StatusCode != http.StatusTooManyRequests
+	isRejection := isRPCError(err) || isHTTP && status.StatusCode < http.StatusInternalServerError
+	_, isTemporary := errors.AsType[evmrpc.TemporaryError](err)
 	isAboutNonce := matches(err, alreadyKnown) || matches(err, nonceInMempool) || matches(err, nonceUsed)
-	return isRejection && !isAboutNonce && !needsSmallerBatch(err)
+	return isRejection && !isTemporary && !isAboutNonce && !needsSmallerBatch(err)
 }
 
 // needsSmallerBatch reports whether a smaller batch might avoid err.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"math/big"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/params"
+	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
@@ -225,6 +227,43 @@ func TestEveryRejectionExplainsAMinimumAboveTheLimit(t *testing.T) {
 				if suggested > 50 && strings.Contains(err.Error(), "15%") {
 					p.t.Errorf("got %q, want no advice to add 15%%", err)
 				}
+			}
+		})
+	}
+}
+
+// everySecondSendFails is a load balancer that alternates between a working and a faulty server.
+type everySecondSendFails struct {
+	Chain
+	err   error
+	sends int
+}
+
+func (f *everySecondSendFails) SendTransaction(ctx context.Context, tx *types.Transaction) error {
+	if f.sends++; f.sends%2 == 0 {
+		return f.err
+	}
+	return f.Chain.SendTransaction(ctx, tx)
+}
+
+// The chain silently drops low bids, so only a raise can get the transaction mined.
+func TestRaisesGetPastAFaultyServer(t *testing.T) {
+	t.Parallel()
+	for _, fault := range []error{
+		rpcError("internal error"), rpcError("transaction underpriced"), rpc.HTTPError{StatusCode: http.StatusBadGateway},
+	} {
+		pool := &legacyPool{suggested: 0.1, most: 50}
+		withPoller(t, pool, func(p *poller) {
+			p.Chain = &everySecondSendFails{Chain: pool, err: fault}
+			highest := new(big.Int)
+			for range 30 {
+				pool.pooled = nil
+				if _ = p.poll(1); pool.pooled != nil {
+					highest = larger(highest, pool.pooled.GasPrice())
+				}
+			}
+			if highest.Cmp(gwei(1)) < 0 {
+				p.t.Errorf("%v: the highest bid to arrive was %s gwei, want at least 1", fault, inGwei(highest))
 			}
 		})
 	}
