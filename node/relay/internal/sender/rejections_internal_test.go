@@ -144,6 +144,17 @@ func TestFreeTransactionInTheMempoolIsNotReportedAsOutbid(t *testing.T) {
 	})
 }
 
+func TestLostFreeTransactionIsBlamedOnTheRPCBeforeTheBalance(t *testing.T) {
+	t.Parallel()
+	withPoller(t, goQuorum("Gas price not 0"), func(p *poller) {
+		p.balance = new(big.Int)
+		const want = "not mined yet…GP_RELAYRPC…fund the relay account"
+		if err := p.poll(10); err != nil || !message.Mentions(p.Progress(), want) {
+			p.t.Errorf("got error %v and progress %q, want it to mention %q", err, p.Progress(), want)
+		}
+	})
+}
+
 // The mempool has a transaction from before a restart, so the relay has no accepted bid to go by.
 func TestBidReturnsToTheMarketAfterRejectionAtTheLimit(t *testing.T) {
 	t.Parallel()
