@@ -83,7 +83,7 @@ func TestSendingEveryCallKeepsALongMaxAge(t *testing.T) {
 	changeOrg(t, dir, "--add a --remove node1 --at +48h")
 	check := chain.checkArgs(dir, address, "--data")
 	chain.send(address, expect(t, exitFailure, "0x", "maxAge is 86400 s instead of 660 s", "", check...))
-	if data := expect(t, exitFailure, "", "only with --max-age 660s", "", check...); data != "" {
+	if data := expect(t, exitFailure, "", "only with --max-age 660s…restore the scheduled changes", "", check...); data != "" {
 		t.Errorf("the second run printed %q, want no calldata", data)
 	}
 	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address, "--max-age", "24h")...)

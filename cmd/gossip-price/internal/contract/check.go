@@ -239,6 +239,9 @@ func (c *comparison) planLongMaxAge(rosterOnly, lowering contracts.Plan, standar
 		lowering.Calls[0].Warning = fmt.Sprintf(
 			"this call lowers maxAge, so --data prints it only with --max-age %ds", seconds)
 	}
+	if len(lowering.Calls) > 1 {
+		lowering.Calls[0].Warning += "; the other calls only restore the scheduled changes that it cancels"
+	}
 	return lowering
 }
 
