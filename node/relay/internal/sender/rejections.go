@@ -67,9 +67,7 @@ func (s *Sender) retreat(ctx context.Context, rows []consensus.Row, m market, ra
 	case err == nil:
 		reached := s.lastBid
 		s.recordSent(tx, rows)
-		if !isUnderbid(rejection) { // a sporadic error must not restart a long search for a hidden minimum tip
-			s.lastBid = reached
-		}
+		s.lastBid = reached // a sporadic error must not restart a long search for a hidden minimum tip
 		return true
 	case wasNotLost && isUnderbid(rejection):
 		s.setPending(s.pending.offer)
@@ -122,7 +120,7 @@ func isUnderbid(err error) bool {
 // with no other known cause.
 func mayForbidRaise(err error) bool {
 	status, isHTTP := errors.AsType[rpc.HTTPError](err)
-	isRejection := isRPCError(err) || isHTTP && status.StatusCode < http.StatusInternalServerError
+	isRejection := isRPCError(err) || isHTTP && status.StatusCode <= http.StatusInternalServerError
 	_, isTemporary := errors.AsType[evmrpc.TemporaryError](err)
 	isAboutNonce := matches(err, alreadyKnown) || matches(err, nonceInMempool) || matches(err, nonceUsed)
 	return isRejection && !isTemporary && !isAboutNonce && !needsSmallerBatch(err)

@@ -243,39 +243,39 @@ func TestEveryRejectionExplainsAMinimumAboveTheLimit(t *testing.T) {
 	}
 }
 
-// everySecondSendFails is a load balancer that alternates between a working and a faulty server.
-type everySecondSendFails struct {
+// rotation is a load balancer whose servers take turns. Only the first of them works.
+type rotation struct {
 	Chain
-	err   error
-	sends int
+	servers, sends int
+	err            error
 }
 
-func (f *everySecondSendFails) SendTransaction(ctx context.Context, tx *types.Transaction) error {
-	if f.sends++; f.sends%2 == 0 {
-		return f.err
+func (r *rotation) SendTransaction(ctx context.Context, tx *types.Transaction) error {
+	defer func() { r.sends++ }()
+	if r.sends%r.servers > 0 {
+		return r.err
 	}
-	return f.Chain.SendTransaction(ctx, tx)
+	return r.Chain.SendTransaction(ctx, tx)
 }
 
 // The chain silently drops low bids, so only a raise can get the transaction mined.
-func TestRaisesGetPastAFaultyServer(t *testing.T) {
+func TestRaisesGetPastFaultyServers(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []error{
 		rpcError("internal error"), rpcError("transaction underpriced"), rpc.HTTPError{StatusCode: http.StatusBadGateway},
 	} {
-		pool := &legacyPool{suggested: 0.1, most: 50}
-		withPoller(t, pool, func(p *poller) {
-			p.Chain = &everySecondSendFails{Chain: pool, err: fault}
-			highest := new(big.Int)
-			for range 30 {
-				pool.pooled = nil
-				if _ = p.poll(1); pool.pooled != nil {
-					highest = larger(highest, pool.pooled.GasPrice())
+		for servers := 2; servers <= 5; servers++ {
+			pool := &legacyPool{suggested: 0.1, most: 50}
+			withPoller(t, pool, func(p *poller) {
+				p.Chain = &rotation{Chain: pool, servers: servers, err: fault}
+				for range 1000 {
+					pool.pooled = nil
+					if _ = p.poll(1); pool.pooled != nil && pool.pooled.GasPrice().Cmp(gwei(1)) >= 0 {
+						return
+					}
 				}
-			}
-			if highest.Cmp(gwei(1)) < 0 {
-				p.t.Errorf("%v: the highest bid to arrive was %s gwei, want at least 1", fault, inGwei(highest))
-			}
-		})
+				p.t.Errorf("%v from all but one of %d servers: no bid of 1 gwei arrived", fault, servers)
+			})
+		}
 	}
 }
