@@ -108,6 +108,7 @@ func TestOutOfGasRaisesMargin(t *testing.T) {
 			with(t, newContract, func(w *world) {
 				r := w.startWithRPC(rpc)
 				w.deliver("3000", r)
+				w.wait(settle) // a failed replay is retried
 				w.expect("with a low estimate", "3000.00", 2)
 				if got := r.log.count(`reason="out of gas"`); got != 1 {
 					w.t.Errorf("got %d out-of-gas reverts, want 1:\n%s", got, r.log)

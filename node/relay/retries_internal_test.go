@@ -65,7 +65,7 @@ func TestReadAtABlockIsRetriedUnlessItMustFailAgain(t *testing.T) {
 			"unknown words":   {reject("E1042"), 4},
 			"gateway":         {respond(http.StatusBadGateway, "<style>all: revert"), 4},
 			"revert":          {reject("execution reverted"), 1},
-			"pruned":          {reject("missing trie node 9a1f (path )"), 1},
+			"no state yet":    {reject("missing trie node 9a1f (path )"), 4},
 			"has to be split": {reject("out of gas"), 1},
 		} {
 			provider := w.newRPC()

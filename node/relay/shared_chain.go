@@ -80,7 +80,6 @@ var (
 	rateLimitText    = regexp.MustCompile(`(?i)rate.?limit|too many requests|request limit`)
 	missingBlockText = regexp.MustCompile(`(?i)(header|block)( \S+)? not found|unknown block|beyond head`)
 	tooLargeText     = regexp.MustCompile(`(?i)out ?of ?gas|gas (limit|cap|required)|too (large|big)|size`)
-	prunedText       = regexp.MustCompile(`(?i)missing trie node|pruned|historical state`)
 )
 
 // isTransient reports whether err comes from a rate limit, or from a server that doesn't have the latest block yet.
@@ -96,11 +95,11 @@ func isTransient(err error) bool {
 	return rateLimitText.MatchString(err.Error()) || missingBlockText.MatchString(err.Error())
 }
 
-// mustRecur reports whether a call reverted, was too large, or needs a state that the server has discarded.
+// mustRecur reports whether a call reverted, or was too large.
 func mustRecur(err error) bool {
 	err = contracts.PlainError(err, "")
 	_, reverted := errors.AsType[contracts.Refusal](err)
-	return reverted || tooLargeText.MatchString(err.Error()) || prunedText.MatchString(err.Error())
+	return reverted || tooLargeText.MatchString(err.Error())
 }
 
 // locked waits until the chain is free or ctx is canceled, then runs call.
