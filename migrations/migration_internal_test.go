@@ -64,6 +64,7 @@ func TestLockIsAwaitedBrieflyUnlessTheTableIsNeverFree(t *testing.T) {
 	}{
 		"short backup":          {[]session{{0, 20 * second}}, true, 25 * second, briefWait},
 		"long backup":           {[]session{backup}, false, 70 * second, briefWait},
+		"query, then a backup":  {[]session{{0, 3 * second}, {4 * second, time.Hour}}, false, 70 * second, lockTimeout},
 		"short queries":         {overlapping(6 * second), true, 20 * second, 6 * second},
 		"long queries":          {overlapping(45 * second), true, 100 * second, 45 * second},
 		"backup during queries": {append(overlapping(6*second), backup), false, 70 * second, briefWait},
