@@ -116,6 +116,7 @@ func TestMoveRecipeKeepsEveryRow(t *testing.T) {
 	migrateDatabase(t, migrations.Options{DatabaseURL: owner, NodeURL: role})
 	n.Stop()
 	n.run("rm /var/lib/gossip-price/" + cluster.Network + ".db*")
+	<-time.After(2 * time.Second) // a round, because without its journal the node would sign the last one again
 	n.Set("GP_DATABASEURL=" + role)
 	n.Start()
 	n.awaitRows(1, "")
