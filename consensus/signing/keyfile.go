@@ -204,7 +204,8 @@ func checkAccess(mode fs.FileMode, owner, user int, path string) error {
 	case owner == root && mode&modeUnsafeForRoot != 0:
 		return fmt.Errorf("%w: mode %04o is too permissive; as root: chmod 640 %s", ErrExposed, mode, path)
 	case owner != user && owner != root:
-		return fmt.Errorf("%w: owned by user %d; run as that user, or as root: chown %d %s", ErrExposed, owner, user, path)
+		return fmt.Errorf("%w: owned by user %d, so run as that user or change the owner; as root: chown %d %s",
+			ErrExposed, owner, user, path)
 	}
 	return nil
 }
