@@ -34,6 +34,7 @@ func TestNumbersAreHexadecimalAndBounded(t *testing.T) {
 	t.Parallel()
 	for result, want := range map[string]string{
 		`"0x0"`:                                "0",
+		`""`:                                   "0",
 		`"0x00ff"`:                             "255",
 		`"0x10000000000000000"`:                "18446744073709551616",
 		`"0x"`:                                 rejected,

@@ -15,6 +15,10 @@ type quantity big.Int
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (q *quantity) UnmarshalJSON(data []byte) error {
+	if string(data) == `""` { // go-ethereum reads this as zero, so a server may rely on that
+		q.toBig().SetUint64(0)
+		return nil
+	}
 	var text string
 	_ = json.Unmarshal(data, &text) // the pattern rejects anything but a string
 	match := quantityPattern.FindStringSubmatch(text)
