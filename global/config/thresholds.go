@@ -13,7 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// otherPairs stands for the pair of the threshold that names none.
+// otherPairs is the map key of the general threshold, which applies to every pair that isn't listed.
 const otherPairs price.Pair = ""
 
 // thresholds parses a list such as 0.5%,USDC-USD=0.1%. A pair that isn't in pairs causes only a warning, because

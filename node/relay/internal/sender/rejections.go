@@ -54,7 +54,7 @@ func (s *Sender) bidToExceed(tx offer) *bid {
 }
 
 // retreat offers the market's bid after a raise of the pending transaction was rejected, because that transaction may
-// be lost, and some chains cap or fix the price. It reports whether this made the rejection irrelevant.
+// be lost, and some chains cap or fix the price. It reports whether the RPC now has a pending transaction.
 func (s *Sender) retreat(ctx context.Context, rows []consensus.Row, m market, raised offer, rejection error) bool {
 	m.last = nil
 	tx, err := s.buildTransaction(ctx, rows, m)
