@@ -171,6 +171,9 @@ check_typescript() {
   stop "$example"
   expect 'Z [0-9.]+$' "$(node history.mjs)"
   timeout 120 node settle.mjs | cut -d ' ' -f 2- | "$TEST_BINARY" verify --signers "$TEST_ROSTER" --network devnet
+  sed "s|$TEST_URL|$TEST_RELEASE_URL|; s|timeout(15 \* 60_000)|timeout(5000)|" settle.mjs >settle-release.mjs
+  timeout 60 node settle-release.mjs >settle.log 2>&1 && die "the loop settled on a node that doesn't report finality"
+  expect "doesn't report finality" "$(head -n 1 settle.log)"
   expect '^malformed - id does not match' "$(node verify.mjs)"
 }
 

@@ -14,7 +14,7 @@ const RETRY_MS = 500
 export interface PriceAt extends VerifiedPrice {
   /** The signed row as JSON text, for `Verifier` or `gossip-price verify`. */
   readonly row?: string
-  /** True if the node reports that its price for the requested time can no longer change. */
+  /** True only if the node reports that its price for the requested time can no longer change. */
   readonly final?: boolean
 }
 
@@ -23,8 +23,7 @@ export async function priceAt(node: Endpoint, checker: RowChecker, pair: string,
   for (let retries = SIGNING_MS / RETRY_MS; ; retries--) {
     const body = await getJSON(node, pathAt(pair, time), signal)
     const price = checkAt(checker, body.proof, pair, time)
-    let final = body.final === true
-    if (!final) {
+    if (body.final !== true) {
       // `next` is the end of the round that contains the requested second, which may not be the price's own round.
       const end = time - price.roundTime.getTime() < 1000 ? parseTime(body.next) : await endOfRound(node, price, signal)
       const isBeingReplaced = end <= time && Date.now() < end + SIGNING_MS
@@ -32,11 +31,21 @@ export async function priceAt(node: Endpoint, checker: RowChecker, pair: string,
         await sleep(RETRY_MS, signal)
         continue
       }
-      // An older node has no such field, and doesn't reveal whether it has caught up on a round without a price.
-      final = body.final === undefined && body.stored === true && time < end
     }
-    return Object.defineProperties(price, { row: { value: JSON.stringify(body.proof) }, final: { value: final } })
+    const final = body.final === undefined ? { get: () => neverFinal(node) } : { value: body.final === true }
+    return Object.defineProperties(price, { row: { value: JSON.stringify(body.proof) }, final })
   }
+}
+
+const warned = new WeakSet<Endpoint>()
+
+/** Is `final` for a node without that field. Only a program that reads it gets the warning, once per client. */
+function neverFinal(node: Endpoint): false {
+  if (!warned.has(node)) {
+    console.warn(`gossip-price: ${node.url.href} doesn't report finality, so final is always false: upgrade it or use another node`)
+  }
+  warned.add(node)
+  return false
 }
 
 /** Returns when a price's round ends. A failed request gives NaN, because it leaves the price valid. */

@@ -19,9 +19,10 @@ const quiet = { [at(3)]: [stored(0, 4)], [at(0)]: [stored(0, 2)] }
 export const atCases = [
   ['node reports a final price', '0.5', true, { [at(3)]: [stored(0, 4, { final: true })] }],
   ['node overrules the length of a round', '0.5', false, { [at(3)]: [stored(0, 600, { final: false })], [at(0)]: [stored(0, 600)] }],
+  ['field is not a boolean', '3.5', false, { [at(3)]: [stored(3, 4, { final: 'true' })] }],
   // An older node has no such field.
-  ['stored at the start of its round', '3.5', true, { [at(3)]: [stored(3, 4)] }],
-  ['stored in a running 10-minute round', '0.5', true, { [at(3)]: [stored(0, 600)], [at(0)]: [stored(0, 600)] }],
+  ['stored at the start of its round', '3.5', false, { [at(3)]: [stored(3, 4)] }],
+  ['stored in a running 10-minute round', '0.5', false, { [at(3)]: [stored(0, 600)], [at(0)]: [stored(0, 600)] }],
   ['pending', '3.5', false, { [at(3)]: [pending(3)] }],
   ['pending from an earlier round', '0.5', false, { ...quiet, [at(3)]: [pending(0, 4)] }],
   ['round is being signed', '2.5', false, { ...quiet, [at(3)]: [stored(0, 4), pending(2, 4)] }, 3],

@@ -63,7 +63,7 @@ for (const variable of ['TEST_URL', 'TEST_MIRROR_URL', 'TEST_RELEASE_URL']) {
     const prices = await collect(client.range('ETH-USD', always))
     const [newer, older] = prices
     if (variable !== 'TEST_RELEASE_URL') assert.ok(newer.roundTime >= got['ETH-USD'][1].roundTime, 'a streamed price is missing')
-    assert.equal((await client.at('ETH-USD', new Date(prices.at(-1).roundTime.getTime() + 1000), options)).final, true)
+    assert.equal((await client.at('ETH-USD', new Date(prices.at(-1).roundTime.getTime() + 1000), options)).final, variable !== 'TEST_RELEASE_URL')
     assert.deepEqual(await collect(client.range('ETH-USD', { ...always, to: new Date(1000) })), [])
     await assert.rejects(collect(client.range('NONE-USD', always)), { code: 'http', status: 404 })
     assert.deepEqual(await client.at('ETH-USD', older.roundTime, options), older)

@@ -27,11 +27,22 @@ for (const { name, routes, now, price, final } of atCases) {
   test(`at returns the row and its finality: ${name}`, limit, async (t) => {
     const node = await mockNode(t, handlersOf(routes))
     node.now = second(now).getTime()
+    t.mock.method(console, 'warn', () => {})
     const result = await node.client.at('ETH-USD', second(3), options)
     assert.deepEqual([result.price, result.final], [price, final])
     assert.deepEqual(new Verifier({ network, roster }).verify(result.row, 'ETH-USD', options), result)
   })
 }
+
+test('reading final warns once if the node has no such field', limit, async (t) => {
+  const { mock } = t.mock.method(console, 'warn', () => {})
+  const responses = [json({ proof: rounds[3], final: false }), json({ proof: rounds[3], stored: true })]
+  const { client } = await mockNode(t, { [`${ETH}&at=2027-01-15T08:00:03Z`]: responses })
+  const at = () => client.at('ETH-USD', second(3), options)
+  assert.deepEqual([(await at()).final, (await at()).price, mock.callCount()], [false, '3.5', 0])
+  assert.deepEqual([(await at()).final, (await at()).final, mock.callCount()], [false, false, 1])
+  assert.match(mock.calls[0].arguments[0], /127\.0\.0\.1.*upgrade/)
+})
 
 for (const { name, routes, want } of rangeCases) {
   test(`range is complete or fails: ${name}`, limit, async (t) => {

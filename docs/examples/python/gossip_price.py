@@ -104,10 +104,15 @@ class _Evidence:
     else:  # properties would keep a subclass from having fields with these names
 
         def __getattr__(self, name: str) -> object:
-            defaults = {"row": None, "final": False}
-            if name in defaults:
-                return getattr(self, f"_{name}", defaults[name])
-            return object.__getattribute__(self, name)
+            if name == "row":
+                return getattr(self, "_row", None)
+            if name != "final":
+                return object.__getattribute__(self, name)
+            final = getattr(self, "_final", False)  # the field of the node's response
+            if final is None:
+                problem = "the node doesn't report finality, so final is always false"
+                warnings.warn(f"{problem}: upgrade it or use another node", stacklevel=2)
+            return final is True
 
     def __getstate__(self) -> dict[str, Any]:  # a frozen dataclass can't restore slots
         return vars(self)
@@ -373,17 +378,15 @@ class _Lookup:
         for retries in range(round(SIGNING_TIME / SIGNING_RETRY), -1, -1):
             body = self.node.get_json(self._path(self.when))
             price = self._verify(body)
-            if final := body.get("final") is True:
+            if body.get("final") is True:
                 break
             end = self._end_of_round(price, body)
-            # An older node has no such field, and doesn't reveal whether it has caught up on a round without a price.
-            final = "final" not in body and body.get("stored") is True and self.when < end
             is_being_replaced = end <= self.when and time.time() < end.timestamp() + SIGNING_TIME
             if not is_being_replaced or retries == 0:
                 break
             time.sleep(SIGNING_RETRY)
         object.__setattr__(price, "_row", json.dumps(body["proof"], separators=(",", ":")))
-        object.__setattr__(price, "_final", final)
+        object.__setattr__(price, "_final", body.get("final"))
         return price
 
     def pending(self) -> VerifiedPrice | None:

@@ -16,6 +16,7 @@ import threading
 import time
 import traceback
 import unittest
+import warnings
 from contextlib import closing, suppress
 from datetime import UTC, datetime
 from decimal import Decimal
@@ -440,7 +441,17 @@ class RequestTest(MockNodeTest):
         client, _ = self.serve(others={path: map(to_reply, responses) for path, responses in case["routes"].items()})
         return client
 
+    def test_reading_final_warns_if_the_node_has_no_such_field(self) -> None:
+        responses = [{"proof": ROUNDS[3], "final": False}, {"proof": ROUNDS[3], "stored": True}]
+        client = self.serve_case({"routes": {"prices/latest?pair=ETH-USD&at=2027-01-15T08:00:03Z": responses}})
+        with warnings.catch_warnings(action="error"):
+            self.assertIs(client.at("ETH-USD", second(3), max_age=60).final, False)
+            result = client.at("ETH-USD", second(3), max_age=60)
+        with self.assertWarnsRegex(UserWarning, "upgrade"):
+            self.assertIs(result.final, False)
+
     def test_at_returns_the_row_and_its_finality(self):
+        self.enterContext(warnings.catch_warnings(action="ignore", category=UserWarning))
         for case in HISTORY["atCases"]:
             with self.subTest(case["name"]):
                 time.time.return_value = second(case["now"]).timestamp()
