@@ -1,5 +1,6 @@
 import { TypedDataEncoder, concat, id, keccak256, parseUnits, recoverAddress } from 'ethers'
 import { fail, malformed, quote } from './errors.js'
+import { serializable } from './json.js'
 import { MAX_SIGNERS, type Roster, isObject, matches, parseAddress, parseJSON, parseRoster, parseTime } from './parse.js'
 import { checkMaxAge, checkPair } from './usage.js'
 
@@ -26,7 +27,7 @@ export interface VerifiedPrice {
   readonly pair: string
   /** The exact price as a decimal string, such as `'3280.25'`. */
   readonly price: string
-  /** The exact price multiplied by 10^18. */
+  /** The exact price multiplied by 10^18. `JSON.stringify` writes it as a decimal string. */
   readonly priceE18: bigint
   readonly roundTime: Date
   readonly observedTime: Date
@@ -122,7 +123,7 @@ export class RowChecker {
     const ahead = Math.max(round, observedAt) - Date.now()
     if (ahead > this.clockSkewMs) fail('future', `the price is dated ${ahead} ms in the future: check this machine's clock`)
     const [roundTime, observedTime] = [new Date(round), new Date(observedAt)]
-    const verified = { id: digest, network: this.#network, pair, price, priceE18, roundTime, observedTime }
+    const verified = serializable({ id: digest, network: this.#network, pair, price, priceE18, roundTime, observedTime })
     checkAge(verified, maxAgeMs)
     return { price: verified, proposer, proof, root, signatures }
   }

@@ -110,6 +110,49 @@ test('separately signed prices need separate reports, which omit signatures of n
   await assert.rejects(client.report('ETH-USD', { maxAgeMs: 1000 }), { code: 'stale' })
 })
 
+/** Returns a price from each method, then a report and one of its prices. */
+async function everyResult(t) {
+  const proof = sign({ price: '3280.000000000000000001', round: 7 })
+  const { client } = await mockNode(t, {
+    [ETH]: [json({ proof })],
+    [`${ETH}&at=2027-01-15T08:00:03Z`]: [json({ proof, final: true })],
+    [RANGE]: [json({ prices: [proof], next: null })],
+  })
+  const prices = [
+    new Verifier({ network, roster }).verify(proof, 'ETH-USD', options),
+    await client.latest('ETH-USD', options),
+    await client.at('ETH-USD', second(3), options),
+    ...await range(client),
+  ]
+  for (const stream of [client.stream('ETH-USD', options), client.streamMany(['ETH-USD'], options)]) {
+    prices.push((await stream.next()).value)
+    await stream.return()
+  }
+  const report = await client.report('ETH-USD', options)
+  return [...prices, report, report.prices[0]]
+}
+
+test('JSON.stringify writes the bigints of prices and reports as exact strings', limit, async (t) => {
+  const replacer = (_, value) => (typeof value === 'bigint' ? String(value) : value)
+  for (const result of await everyResult(t)) {
+    const plain = structuredClone(result)
+    assert.match(JSON.stringify(result), /"3280000000000000000001"/)
+    assert.equal(JSON.stringify(result), JSON.stringify(plain, replacer))
+    assert.equal(JSON.stringify(result, replacer), JSON.stringify(plain, replacer))
+    assert.deepEqual([result, { ...result }], [plain, plain])
+  }
+})
+
+test("a program's own toJSON methods take precedence", limit, async (t) => {
+  const results = await everyResult(t)
+  BigInt.prototype.toJSON = function () { return `${this}n` }
+  t.after(() => delete BigInt.prototype.toJSON)
+  for (const result of results) {
+    assert.match(JSON.stringify(result), /"3280000000000000000001n"/)
+    assert.equal(JSON.stringify(Object.assign(result, { toJSON: () => 'mine' })), '"mine"')
+  }
+})
+
 test('headers reach the node, but no redirect target or error', limit, async (t) => {
   const failures = [
     (response) => response.writeHead(307, { location: '/elsewhere' }).end(),

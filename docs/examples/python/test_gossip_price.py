@@ -18,6 +18,7 @@ import traceback
 import unittest
 import warnings
 from contextlib import closing, suppress
+from dataclasses import asdict
 from datetime import UTC, datetime
 from decimal import Decimal
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -65,6 +66,12 @@ class VerifierTest(OfflineTest):
         self.assertEqual([p.price for p in prices], [Decimal(row["price"]) for row in VECTORS["rows"]])
         self.assertEqual(prices[1].price_e18, 3280_000000000000000001)
         self.assertEqual(prices[1].round_time.timestamp(), VECTORS["round"])
+
+    def test_a_price_converts_to_exact_json(self) -> None:
+        row = VECTORS["rows"][1]
+        price = Verifier(NETWORK, ROSTER).verify(row, row["pair"], max_age=60)
+        fields = json.loads(json.dumps(asdict(price), default=str))
+        self.assertEqual((fields["price"], fields["price_e18"]), ("3280.000000000000000001", 3280_000000000000000001))
 
     def test_signatures_are_recovered_once_per_certificate(self):
         gossip_price._recover.cache_clear()
