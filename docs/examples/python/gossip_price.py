@@ -67,7 +67,9 @@ SIGNING_TIME = 3.0  # how long a healthy network may take to sign a round
 SIGNING_RETRY = 0.5
 POLL_INTERVAL = 0.25  # how often a stream checks whether a price has expired, or it was closed
 DIAGNOSIS_TIMEOUT = 2.0  # short, because the caller may be holding an expired price
+ROUTING_TIMEOUT = 2.0  # for resolving a node's name, and for trying to connect without the proxy
 RESERVED_HEADER = r"(?i)accept-encoding|connection|content-length|expect|host|keep-alive|last-event-id|transfer-encoding|upgrade"
+USER_AGENT = "gossip-price-python"
 LOCAL_NETWORKS = "127.0.0.0/8", "::1", "0.0.0.0", "::"  # a proxy would take these for its own machine
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 FOREVER = datetime.max.replace(tzinfo=UTC)
@@ -221,7 +223,8 @@ class Client:
     """Reads prices from the node or mirror at url, and verifies every price that it returns.
 
     headers are sent with every request, such as Authorization for a proxy. Only stream retries failed requests.
-    It honors the variables http_proxy, https_proxy and no_proxy, but always connects directly to a loopback address.
+    It honors the variables http_proxy, https_proxy and no_proxy, but connects directly to a loopback address, and to an
+    http:// node with a private address.
     """
 
     def __init__(self, url: str, verifier: Verifier, *, timeout: float = 10, headers: Mapping[str, str] | None = None) -> None:
@@ -968,6 +971,7 @@ class _Proxy:
             fix = "write http://[USER:PASSWORD@]HOST:PORT, or add the node to no_proxy"
             raise GossipPriceError("usage", f"{variable} is not the URL of an HTTP proxy: {fix}") from None
         self.variable = variable
+        self.is_needed: bool | None = None  # None until a route to the node has worked
         self.password = unquote(url.password or "")
         self.headers: dict[str, str] = {}
         if url.username is not None:
@@ -976,6 +980,32 @@ class _Proxy:
 
     def connect(self, timeout: Callable[[], float]) -> http.client.HTTPConnection:
         return http.client.HTTPConnection(*self.address, timeout=max(timeout(), 0.001))
+
+    def is_bypassed(self, node_url: str, timeout: Callable[[], float]) -> bool:
+        """Report whether to connect directly, because the proxy would see the headers for a private http:// node.
+
+        The first route that works is kept, because the name of a container stops resolving while it restarts.
+        """
+        if self.is_needed is not None:
+            return not self.is_needed
+        if not node_url.startswith("http://"):
+            return False
+        addresses = _private_addresses(node_url, min(timeout() / 2, ROUTING_TIMEOUT))
+        for address in addresses:
+            seconds = min(timeout() / 2, ROUTING_TIMEOUT) / len(addresses)
+            with suppress(OSError), socket.create_connection(address, max(seconds, 0.001)):
+                self.is_needed = False
+                return True
+        return bool(addresses) and not self._reaches(node_url, timeout() / 2)
+
+    def _reaches(self, node_url: str, seconds: float) -> bool:
+        """Report whether the node responds through the proxy. The request omits the node's credentials."""
+        deadline = time.monotonic() + seconds
+        with suppress(OSError, ValueError, http.client.HTTPException), closing(self.connect(lambda: seconds)) as connection:
+            connection.request("GET", f"{node_url}/v1/openapi.json", headers={"User-Agent": USER_AGENT, **self.headers})
+            with _response(connection, lambda: deadline - time.monotonic()) as response:
+                return response.status in (200, 401)  # the other errors may be the proxy's own
+        return False
 
     def tunnel(self, host: str, port: int, timeout: Callable[[], float]) -> ssl.SSLSocket:
         """Open a TLS connection to a host. http.client's own tunnel has no overall time limit, and quotes the response."""
@@ -991,6 +1021,23 @@ class _Proxy:
     def rejection(self, target: str, status: int) -> GossipPriceError:
         fix = f"check {self.variable} and its credentials, or add the node to no_proxy"
         return GossipPriceError("http", f"the proxy returned {status} for {target}: {fix}", status)
+
+
+def _private_addresses(node_url: str, seconds: float) -> list[tuple[str, int]]:
+    """Return those of a node's addresses that aren't public, or none if its name doesn't resolve in time."""
+    addresses: list[tuple[str, int]] = []
+
+    def resolve() -> None:
+        with suppress(OSError, ValueError):
+            url = urlsplit(node_url)
+            port = url.port or 80
+            hosts = [str(address[0]) for *_, address in socket.getaddrinfo(url.hostname, port, 0, socket.SOCK_STREAM)]
+            addresses.extend((host, port) for host in hosts if not ipaddress.ip_address(host).is_global)
+
+    thread = threading.Thread(target=resolve, name="gossip-price resolver", daemon=True)  # getaddrinfo has no timeout
+    thread.start()
+    thread.join(seconds)
+    return addresses.copy()
 
 
 def _find_proxy(node_url: str) -> _Proxy | None:
@@ -1030,16 +1077,21 @@ class _Endpoint:
 
     def get(self, path: str, timeout: Callable[[], float]) -> Generator[bytes, None, None]:
         """Yield a response body in chunks. timeout returns the time allowed for the next wait."""
+        if self.proxy and self.proxy.is_bypassed(self.url, timeout):
+            yield from replace(self, proxy=None).get(path, timeout)
+            return
         url = self.url + path + (f" through {self.proxy.variable}" if self.proxy else "")  # for errors
         try:
             connection, prefix, proxy_headers = self._connect(timeout)
             with closing(connection):
-                headers = {"User-Agent": "gossip-price-python", **proxy_headers, **self.headers}
+                headers = {"User-Agent": USER_AGENT, **proxy_headers, **self.headers}
                 connection.request("GET", prefix + path, headers=headers)
                 with _response(connection, timeout) as response:
                     chunks = iter(lambda: response.read1(MAX_BYTES), b"")
                     if response.status != 200:
                         raise self._status_error(url, response, chunks)
+                    if self.proxy:
+                        self.proxy.is_needed = True
                     yield from chunks
                     if response.length:  # read1 doesn't report a truncated body
                         raise http.client.IncompleteRead(b"", response.length)

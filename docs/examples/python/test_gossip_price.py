@@ -537,8 +537,20 @@ class ProxyTest(OfflineTest):
         cls.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         cls.tls.load_cert_chain(cls.certificate, key)
 
-    def fetch(self, url, response=None, timeout=10, **variables):
-        """Fetch a price, and return the hosts that the client connected to."""
+    def setUp(self) -> None:
+        super().setUp()
+        self.dns: dict[str, list[str]] = {}
+        self.unreachable: set[str] = set()
+        self.resolver = self.enterContext(mock.patch("socket.getaddrinfo", side_effect=self.resolve))
+
+    def resolve(self, host: str, port: int, *_: int) -> list[tuple[object, ...]]:
+        addresses = [host] if host[0].isdigit() else self.dns.get(host)
+        if not addresses:
+            raise socket.gaierror("unknown name")
+        return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (address, port)) for address in addresses]
+
+    def fetch(self, url, response=None, timeout=10, then=lambda client: None, **variables):
+        """Fetch a price, pass the client to then, and return the hosts that it connected to."""
         requests = self.requests = []
         hosts, tls = [], self.tls
 
@@ -559,6 +571,8 @@ class ProxyTest(OfflineTest):
             do_CONNECT = do_GET
 
         def connect(address, *args, create=socket.create_connection):
+            if address[0] in self.unreachable:
+                raise ConnectionRefusedError()
             hosts.append(address[0])
             return create(server.server_address, *args)
 
@@ -569,12 +583,62 @@ class ProxyTest(OfflineTest):
             with mock.patch("socket.create_connection", connect):
                 client = Client(url, Verifier(NETWORK, ROSTER), timeout=timeout, headers={"Authorization": "key"})
                 client.latest("ETH-USD", max_age=60)
+                then(client)
         return hosts
 
     def test_http_goes_through_the_proxy(self):
         self.assertEqual(self.fetch("http://node.test:9000", http_proxy=self.PROXY), ["proxy.test"])
         self.assertEqual(self.requests, [("http://node.test:9000" + self.PATH, self.TOKEN, "key")])
-        self.assertEqual(self.fetch("http://10.0.0.1", HTTP_PROXY="proxy.test:3128", no_proxy="10.1.0.0/16"), ["proxy.test"])
+        self.dns["node.test"] = ["11.0.0.1"]
+        for url in "http://node.test", "http://11.0.0.1":
+            self.assertEqual(self.fetch(url, HTTP_PROXY="proxy.test:3128", no_proxy="11.1.0.0/16"), ["proxy.test"])
+
+    def test_a_private_node_is_reached_directly(self) -> None:
+        for addresses in ["10.0.0.1"], ["172.18.0.2"], ["100.64.0.1"], ["127.0.0.1"], ["fd00::1"], ["11.0.0.1", "192.168.0.1"]:
+            with self.subTest(addresses):
+                self.dns["node.test"] = addresses
+                self.assertNotIn("proxy.test", self.fetch("http://node.test:9000", http_proxy=self.PROXY))
+                self.assertEqual(self.requests, [(self.PATH, None, "key")])
+        self.assertNotIn("proxy.test", self.fetch("http://10.0.0.1", http_proxy=self.PROXY))
+        self.assertEqual(self.fetch("https://node.test", https_proxy=self.PROXY), ["proxy.test"])
+
+    def test_a_private_node_that_only_the_proxy_can_reach_goes_through_it(self) -> None:
+        self.unreachable.add("10.0.0.1")
+        self.fetch("http://10.0.0.1", http_proxy=self.PROXY)
+        self.assertEqual(self.requests[1:], [("http://10.0.0.1" + self.PATH, self.TOKEN, "key")])
+        self.assertFails("http", self.fetch, "http://10.0.0.1", reply(status=401), http_proxy=self.PROXY)
+        self.assertEqual([key for _, _, key in self.requests], [None, "key"])
+
+    def test_the_proxy_gets_no_credentials_while_a_private_node_is_down(self) -> None:
+        self.unreachable.add("10.0.0.1")
+        for response in reply(status=503), reply(status=403), ("HTTP/1.0 200 OK\r\nServer: ", "x"):
+            with self.subTest(response):
+                error = self.assertFails("connection", self.fetch, "http://10.0.0.1", response, 1, http_proxy=self.PROXY)
+                self.assertRegex(str(error), "^(?!.*proxy).*Refused")
+                self.assertNotIn("key", [key for _, _, key in self.requests])
+
+    def test_a_private_node_stays_direct_when_its_name_disappears(self) -> None:
+        def stop_container(client: Client) -> None:
+            self.dns.clear()
+            self.unreachable.add("node.test")
+            self.assertFails("connection", client.latest, "ETH-USD", max_age=60)
+
+        self.dns["node.test"] = ["10.0.0.1"]
+        self.assertNotIn("proxy.test", self.fetch("http://node.test", then=stop_container, http_proxy=self.PROXY))
+
+    def test_a_resolver_that_hangs_delays_only_the_first_request(self) -> None:
+        def resolve(host: str, port: int, *_: int) -> list[tuple[object, ...]]:
+            if host == "node.test":
+                lookups.append(host)
+                done.wait()
+            return self.resolve(host, port)
+
+        lookups: list[str] = []
+        done = threading.Event()
+        self.addCleanup(done.set)
+        self.resolver.side_effect = resolve
+        hosts = self.fetch("http://node.test", then=lambda client: client.latest("ETH-USD", max_age=60), http_proxy=self.PROXY)
+        self.assertEqual((hosts, lookups), (["proxy.test", "proxy.test"], ["node.test"]))
 
     def test_https_is_tunneled_and_each_server_sees_only_its_own_credentials(self):
         self.assertEqual(self.fetch("https://node.test", HTTPS_PROXY=self.PROXY), ["proxy.test"])
@@ -583,8 +647,8 @@ class ProxyTest(OfflineTest):
         self.assertIn("CERTIFICATE", str(error))
 
     def test_local_and_exempt_nodes_are_reached_directly(self):
-        for host in "127.0.0.2", "localhost", "[::1]", "0.0.0.0", "a.corp.test", "10.1.2.3", "[fd00::1]":
-            hosts = self.fetch(f"http://{host}:9000", http_proxy=self.PROXY, NO_PROXY=".corp.test, 10.0.0.0/8,fd00::1")
+        for host in "127.0.0.2", "localhost", "[::1]", "0.0.0.0", "a.corp.test", "11.1.2.3", "[fd00::1]":
+            hosts = self.fetch(f"http://{host}:9000", http_proxy=self.PROXY, NO_PROXY=".corp.test, 11.0.0.0/8,fd00::1")
             self.assertEqual((hosts, self.requests), ([host.strip("[]")], [(self.PATH, None, "key")]))
         self.assertEqual(self.fetch("http://node.test", https_proxy=self.PROXY), ["node.test"])
         self.assertEqual(self.fetch("http://node.test", http_proxy=self.PROXY, no_proxy="*"), ["node.test"])
