@@ -81,8 +81,8 @@ export class Client {
   }
 
   /**
-   * Yields a pair's pending and stored prices, newest first, and fetches pages as needed. It throws if the node doesn't
-   * know the pair. It can't detect a withheld round.
+   * Yields a pair's pending and stored prices, newest first, and fetches pages as needed. It throws if a node doesn't
+   * know the pair, but a mirror yields nothing. It can't detect a withheld round.
    */
   async *range(pair: string, options: RangeOptions): AsyncGenerator<VerifiedPrice, void> {
     checkPair(pair)

@@ -45,7 +45,9 @@ export async function* pricesBetween(
       yield price
     }
   }
-  if (!found) await checkKnown(node, pair, signal)
+  if (!found && await isUnknown(node, pair, signal)) {
+    throw new GossipPriceError('http', `${node.url.href} has no pair ${pair}: choose one that /v1/pairs lists`, 404)
+  }
 }
 
 /** Returns the price at a time, if it or an older one is pending. A node stores a backlog newest first. */
@@ -62,13 +64,19 @@ async function pendingAt(
   }
 }
 
-/** Throws unless the node has a price for the pair, which may be retired, or lists it. */
-async function checkKnown(node: Endpoint, pair: string, signal?: AbortSignal): Promise<void> {
-  const { prices } = await getJSON(node, `v1/prices?pair=${pair}&limit=1`, signal)
-  if (Array.isArray(prices) && prices.length > 0) return
-  const { pairs } = await getJSON(node, 'v1/pairs', signal, MAX_PAGE_LENGTH)
-  if (Array.isArray(pairs) && pairs.some((entry) => isObject(entry) && entry.pair === pair)) return
-  throw new GossipPriceError('http', `${node.url.href} has no pair ${pair}: choose one that /v1/pairs lists`, 404)
+/** Reports whether a node neither lists the pair nor has a price from before it was retired. In doubt, it is false. */
+async function isUnknown(node: Endpoint, pair: string, signal?: AbortSignal): Promise<boolean> {
+  try {
+    const { prices } = await getJSON(node, `v1/prices?pair=${pair}&limit=1`, signal)
+    if (!Array.isArray(prices) || prices.length > 0) return false
+    const { pairs } = await getJSON(node, 'v1/pairs', signal, MAX_PAGE_LENGTH)
+    if (!Array.isArray(pairs) || pairs.some((entry) => isObject(entry) && entry.pair === pair)) return false
+    // A mirror lists only the pairs that it has copied. Unlike a node, it returns a 404 for a search of its rounds.
+    return Array.isArray((await getJSON(node, 'v1/rounds?id=0000000000000000', signal)).rounds)
+  } catch (error) {
+    if (error instanceof GossipPriceError) return false
+    throw error
+  }
 }
 
 async function* storedBetween(

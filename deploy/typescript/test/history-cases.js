@@ -12,6 +12,9 @@ const stored = (n, next, fields) => ({ proof: rounds[n], round_time: time(n), ne
 const pending = (n, next = n + 1) => stored(n, next, { stored: false })
 const page = (...list) => [{ prices: list.map((n) => rounds[n]), next: null }]
 
+const ROUNDS = 'rounds?id=0000000000000000'
+const unlisted = { [until(4)]: page(), [ANY_PRICE]: page(), pairs: [{ pairs: [{ pair: 'BTC-USD' }] }], [ROUNDS]: [{ rounds: [] }] }
+
 // Rounds last 2 seconds, and only the first has a price.
 const quiet = { [at(3)]: [stored(0, 4)], [at(0)]: [stored(0, 2)] }
 
@@ -46,9 +49,12 @@ export const rangeCases = [
   ['modified pending row', 'malformed', { [at(3)]: [{ ...pending(3), proof: { ...rounds[3], price: '9' } }] }],
   ['repeated pending row', 'mismatch', { [at(3)]: [pending(3)], [at(2)]: [pending(3)] }],
   ['pending prices are unavailable', 'http', { [at(3)]: [503], [until(4)]: page(1) }],
-  ['pair with prices at other times', '', { [until(4)]: page(), [ANY_PRICE]: page(4) }],
-  ['pair without any price yet', '', { [until(4)]: page(), [ANY_PRICE]: page(), pairs: [{ pairs: [{ pair: 'ETH-USD' }] }] }],
-  ['unknown pair', 'http', { [until(4)]: page(), [ANY_PRICE]: page(), pairs: [{ pairs: [{ pair: 'BTC-USD' }] }] }],
+  ['pair with prices at other times', '', { ...unlisted, [ANY_PRICE]: page(4) }],
+  ['pair without any price yet', '', { ...unlisted, pairs: [{ pairs: [{ pair: 'ETH-USD' }] }] }],
+  ['pair that a node does not know', 'http', unlisted],
+  ['pair that a mirror has not copied', '', { ...unlisted, [ROUNDS]: [404] }],
+  ['unlisted pair on an unknown kind of server', '', { ...unlisted, [ROUNDS]: [{}] }],
+  ['list of pairs is unavailable', '', { ...unlisted, pairs: [429] }],
 ].map(([name, want, routes]) => ({ name, want, routes }))
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) console.log(JSON.stringify({ atCases, rangeCases }))

@@ -263,7 +263,8 @@ class Client:
     def range(self, pair: str, start: datetime, end: datetime) -> Generator[VerifiedPrice, None, None]:
         """Yield a pair's pending and stored prices from start (inclusive) to end (exclusive), newest first.
 
-        It fetches pages as needed, and raises if the node doesn't know the pair. It can't detect a withheld round.
+        It fetches pages as needed, and can't detect a withheld round. It raises if a node doesn't know the pair, but a mirror
+        yields nothing.
         """
         _check_request(pair, math.inf)
         start, end = _to_utc("start", start), _to_utc("end", end)
@@ -280,16 +281,21 @@ class Client:
             for price in self._stored(pair, start, end):
                 found = True
                 yield price
-        if not found:
-            self._check_known(pair)
-
-    def _check_known(self, pair: str) -> None:
-        """Raise unless the node has a price for the pair, which may be retired, or lists it."""
-        if self._node.get_json(f"/v1/prices?pair={pair}&limit=1").get("prices"):
-            return
-        pairs = self._node.get_json("/v1/pairs", MAX_PAGE_BYTES).get("pairs")
-        if not isinstance(pairs, list) or not any(isinstance(entry, dict) and entry.get("pair") == pair for entry in pairs):
+        if not found and self._is_unknown(pair):
             raise GossipPriceError("http", f"{self._node.url} has no pair {pair}: choose one that /v1/pairs lists", 404)
+
+    def _is_unknown(self, pair: str) -> bool:
+        """Report whether a node neither lists the pair nor has a price from before it was retired. In doubt, it is false."""
+        try:
+            if self._node.get_json(f"/v1/prices?pair={pair}&limit=1").get("prices") != []:
+                return False
+            pairs = self._node.get_json("/v1/pairs", MAX_PAGE_BYTES).get("pairs")
+            if not isinstance(pairs, list) or any(isinstance(entry, dict) and entry.get("pair") == pair for entry in pairs):
+                return False
+            # A mirror lists only the pairs that it has copied. Unlike a node, it returns a 404 for a search of its rounds.
+            return isinstance(self._node.get_json("/v1/rounds?id=0000000000000000").get("rounds"), list)
+        except GossipPriceError:
+            return False
 
     def _stored(self, pair: str, start: datetime, end: datetime) -> Iterator[VerifiedPrice]:
         path = f"/v1/prices?pair={pair}&since={_format_time(start)}&until={_format_time(end)}&limit={PAGE_ROWS}"

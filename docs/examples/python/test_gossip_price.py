@@ -696,6 +696,15 @@ class DevnetTest(unittest.TestCase):
                 self.assertEqual(client.at("ETH-USD", older.round_time, max_age=60), older)
                 self.assertEqual(list(client.range("ETH-USD", older.round_time, newer.round_time))[-1], older)
 
+    def test_only_a_node_rejects_an_unlisted_pair(self) -> None:
+        def read(variable: str) -> list[object]:
+            client = Client(os.environ[variable], Verifier("devnet", Path(os.environ["TEST_ROSTER"]).read_text()))
+            return list(client.range("NONE-USD", gossip_price.EPOCH, datetime.now(UTC)))
+
+        self.assertEqual(read("TEST_MIRROR_URL"), [])
+        for variable in "TEST_URL", "TEST_RELEASE_URL":
+            self.assertRaisesRegex(GossipPriceError, "no pair NONE-USD", read, variable)
+
     def test_script(self):
         def run(network):
             flags = ["--url", os.environ["TEST_URL"], "--roster", os.environ["TEST_ROSTER"], "--network", network]
