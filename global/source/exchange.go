@@ -36,6 +36,8 @@ type Exchange struct {
 	// unknownText is set if the exchange also reports an unlisted pair in plain text, with status 404. The text follows
 	// the pair's name, and must be too specific to appear in a proxy's error page.
 	unknownText string
+	// isUnknownEmpty is true if Unknown is merely a success without data. From the bulk call, that is an empty list.
+	isUnknownEmpty bool
 	// selection is set if the bulk call can be limited to some pairs.
 	selection selection
 	// renamed is for assets that the exchange lists under another symbol, even in {Base} and {Quote}.
@@ -77,7 +79,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 				"MNT": "MANTLE", "RON": "RONIN", "JUP": "JUPITER", "LIT": "LIGHTER", "CELO": "CGLD",
 			},
 			hasAllCurrencies: true,
-			Unknown:          `invalid|"currency":"{BASE}"`,
+			Unknown:          "invalid",
 			One: Call{
 				Get:    "/v2/exchange-rates?currency={BASE}",
 				Answer: `{"data":{"currency":"{BASE}","rates":{"{QUOTE}":"{BID}"}}}`,
@@ -231,10 +233,11 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			},
 		},
 		{
-			Name:    "kucoin",
-			Address: "https://api.kucoin.com",
-			Quotes:  cryptoQuotes,
-			Unknown: "200000.*null",
+			Name:           "kucoin",
+			Address:        "https://api.kucoin.com",
+			Quotes:         cryptoQuotes,
+			Unknown:        "200000.*null",
+			isUnknownEmpty: true,
 			One: Call{
 				Get:    "/api/v1/market/orderbook/level1?symbol={BASE}-{QUOTE}",
 				Answer: `{"data":{"bestBid":"{BID}","bestAsk":"{ASK}","time":"{TIME}"}}`,

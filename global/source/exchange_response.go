@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
-	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,49 +17,6 @@ const (
 	maxList       = 10_000 // array elements searched for a pair
 	inverseDigits = 10     // significant digits of an inverted rate; further digits are inexact
 )
-
-// parseResponse returns a price or an error for each pair of a request. It fails if the body has no
-// information about any of the pairs.
-func (e *Exchange) parseResponse(
-	r request, status int, body []byte, now time.Time, limit time.Duration,
-) ([]rules.Result, *requestError) {
-	root := decodeJSON(body)
-	results := slices.Repeat([]rules.Result{rules.Failed(price.ErrNoSuchPair)}, len(r.listings))
-	search := newMatcher(r.call, root)
-	hasPair := false
-	for i, l := range r.listings {
-		found, ok := search.find(&l.ticker)
-		if !ok {
-			continue
-		}
-		result := found.result(now, limit)
-		if result.Err != nil && status != http.StatusOK {
-			continue // an error response in array form can match a pattern by accident
-		}
-		results[i] = result
-		hasPair = true
-	}
-	switch {
-	case hasPair && status == http.StatusOK:
-		return results, nil
-	case !hasPair && root != nil && e.isUnknownPair(&r.listings[0].ticker, status, body):
-		return results, nil
-	case !hasPair && status == http.StatusNotFound && e.unknownText != "" && bytes.Contains(body, []byte(e.unknownText)):
-		return results, nil
-	case status != http.StatusOK:
-		return nil, statusError(status)
-	}
-	return nil, newServerFault("no prices in response %.100q", body)
-}
-
-// isUnknownPair reports whether a JSON response means that the exchange does not list the pair. The status alone
-// is not enough, because some exchanges report this with 200 and others with 500.
-func (e *Exchange) isUnknownPair(t *ticker, status int, body []byte) bool {
-	if status == http.StatusTooManyRequests || status > http.StatusInternalServerError {
-		return false
-	}
-	return regexp.MustCompile(t.fill(e.Unknown)).Match(body)
-}
 
 // decodeJSON decodes a JSON value, or returns nil if it is malformed. Numbers are kept as text to avoid
 // rounding.
@@ -127,7 +82,7 @@ type matcher struct {
 	// their first element.
 	indexes map[*any]map[string][]any
 
-	pair  *ticker // the pair being matched
+	pair  *ticker // the pair being matched; if nil, any market with a bid and an ask matches
 	found captures
 }
 
@@ -163,6 +118,9 @@ func (m *matcher) match(pattern, value any) bool {
 }
 
 func (m *matcher) matchText(pattern string, value any) bool {
+	if m.pair == nil && (pattern == "{TIME}" || namesPair(pattern)) {
+		return true
+	}
 	if !isCapture(pattern) {
 		text, isString := value.(string)
 		return isString && text == m.pair.fill(pattern)
