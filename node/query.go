@@ -89,6 +89,13 @@ func (n *Node) StoredPrices(ctx context.Context, q store.Query) (store.Page, err
 	return n.prices.List(ctx, q)
 }
 
+// SignedPrices is like StoredPrices, but includes the node's pending prices, which have no CreatedTime. It fails if
+// either the database or the journal is unavailable.
+func (n *Node) SignedPrices(ctx context.Context, q store.Query) (store.Page, error) {
+	q.Network = n.cfg.Network
+	return n.journal.ListWithPending(ctx, n.prices, q, n.namesQuorum)
+}
+
 // fallbackTimeout is how long Price and PriceAt wait for the database when they can fall back to the journal.
 const fallbackTimeout = 2 * time.Second
 

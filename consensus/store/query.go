@@ -45,6 +45,8 @@ type Query struct {
 	Created time.Time     // only rows stored at or after this time
 	Below   Cursor        // the previous page's Next; empty for the first page
 	Limit   int           // maximum number of rows; MaxRows if below 1 or above MaxRows
+
+	forMerge bool // order pairs as Go does, and set Page.visited
 }
 
 // Page is one page of results for a Query.
@@ -52,6 +54,13 @@ type Page struct {
 	Rows []consensus.Row
 	Junk int    // number of unreadable rows that were skipped
 	Next Cursor // pass as Query.Below for the next page; empty on the last page
+
+	visited []visitedRow // the readable and unreadable rows, in order; see Query.forMerge
+}
+
+type visitedRow struct {
+	key      sortKey
+	readable bool
 }
 
 // Cursor is an opaque, URL-safe position in a listing.
@@ -116,14 +125,18 @@ func (p *prices) listRange(ctx context.Context, q Query) (Page, error) {
 // extendPage selects up to entries rows and appends them to page until it is full. It leaves page.Next empty
 // at the end of the listing.
 func (p *prices) extendPage(ctx context.Context, page *Page, q Query, entries int) error {
-	where, err := q.conditions()
+	pair := "pair"
+	if _, isPostgres := p.database.(*postgres); isPostgres && q.forMerge {
+		pair = `pair COLLATE "C"`
+	}
+	where, err := q.conditions(pair)
 	if err != nil {
 		return err
 	}
 	selected := columns.All()
 	text := fmt.Sprintf(`SELECT %s FROM prices WHERE %s
-		ORDER BY %s, pair, created_time, id LIMIT %d`,
-		selectList(p, selected), strings.Join(where.texts, " AND "), where.newestFirst, entries)
+		ORDER BY %s, %s, created_time, id LIMIT %d`,
+		selectList(p, selected), strings.Join(where.texts, " AND "), where.newestFirst, pair, entries)
 	page.Next = ""
 	visited := 0
 	return p.read(ctx, q, statement{text: text, arguments: where.arguments}, func(values [][]byte) error {
@@ -137,6 +150,9 @@ func (p *prices) extendPage(ctx context.Context, page *Page, q Query, entries in
 		} else {
 			page.Junk++
 		}
+		if q.forMerge {
+			page.visited = append(page.visited, visitedRow{key: sortKeyOf(selected, values), readable: err == nil})
+		}
 		if visited == entries || len(page.Rows) == q.Limit {
 			page.Next = sortKeyOf(selected, values).cursor()
 		}
@@ -144,8 +160,8 @@ func (p *prices) extendPage(ctx context.Context, page *Page, q Query, entries in
 	})
 }
 
-// conditions returns the WHERE clause of a query.
-func (q *Query) conditions() (whereClause, error) {
+// conditions returns the WHERE clause of a query. pair is the expression that orders the pairs.
+func (q *Query) conditions(pair string) (whereClause, error) {
 	where := whereClause{newestFirst: "round_time DESC"}
 	switch {
 	case !q.Created.IsZero():
@@ -171,7 +187,7 @@ func (q *Query) conditions() (whereClause, error) {
 			return whereClause{}, fmt.Errorf("read cursor: %w: %w", global.ErrMalformed, err)
 		}
 		where.add("round_time <= #", last.round)
-		where.add("(round_time < # OR pair > # OR (pair = # AND (created_time, id) > (#, #)))",
+		where.add("(round_time < # OR "+pair+" > # OR (pair = # AND (created_time, id) > (#, #)))",
 			last.round, last.pair, last.pair, last.created, last.id)
 	}
 	where.add("round_time >= # AND round_time < #", timeText(since), timeText(until))
@@ -225,7 +241,11 @@ func (w *whereClause) add(condition string, values ...string) {
 }
 
 // sortKey is a decoded Cursor. It holds raw column text because the row it points to may be unreadable.
-type sortKey struct{ round, pair, created, id string }
+type sortKey struct {
+	round, pair, created, id string
+
+	pendingFollows bool // the row is invalid, and the pending price for its pair and round is yet to be listed
+}
 
 func sortKeyOf(selected *columns.Set, values [][]byte) sortKey {
 	return sortKey{
@@ -237,8 +257,11 @@ func sortKeyOf(selected *columns.Set, values [][]byte) sortKey {
 }
 
 func (k sortKey) cursor() Cursor {
-	text := jsonText([]string{k.round, k.pair, k.created, k.id})
-	return Cursor(base64.RawURLEncoding.EncodeToString([]byte(text)))
+	parts := []string{k.round, k.pair, k.created, k.id}
+	if k.pendingFollows {
+		parts = append(parts, "pending")
+	}
+	return Cursor(base64.RawURLEncoding.EncodeToString([]byte(jsonText(parts))))
 }
 
 func (c Cursor) sortKey() (sortKey, error) {
@@ -246,7 +269,7 @@ func (c Cursor) sortKey() (sortKey, error) {
 	if err != nil {
 		return sortKey{}, err
 	}
-	var parts [4]string
+	var parts [5]string
 	err = json.Unmarshal(text, &parts)
-	return sortKey{round: parts[0], pair: parts[1], created: parts[2], id: parts[3]}, err
+	return sortKey{round: parts[0], pair: parts[1], created: parts[2], id: parts[3], pendingFollows: parts[4] != ""}, err
 }

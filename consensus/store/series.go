@@ -138,7 +138,7 @@ func (s *Series) listWithoutProofs(ctx context.Context, q Query) (rows []pricedR
 		}
 		return rows, page.Next != "", err
 	}
-	where, err := q.conditions()
+	where, err := q.conditions("pair")
 	if err != nil {
 		return nil, false, err
 	}

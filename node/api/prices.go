@@ -140,12 +140,21 @@ type Prices struct {
 	Next   *store.Cursor  `json:"next"`           // cursor for the next page; null on the last page
 }
 
+// pendingLister is a Node that can have pending prices, as node.Node can and a mirror can't.
+type pendingLister interface {
+	SignedPrices(ctx context.Context, q store.Query) (store.Page, error)
+}
+
 func listPrices(ctx context.Context, n Node, r *request) (Prices, error) {
 	if err := r.acquire(ctx, r.queues.store); err != nil {
 		return Prices{}, err
 	}
 	q := store.Query{Pair: r.pair, Since: r.since, Until: r.until, Below: r.cursor, Limit: r.limit}
-	page, err := n.StoredPrices(ctx, q)
+	list := n.StoredPrices
+	if lister, ok := n.(pendingLister); ok && r.pending {
+		list = lister.SignedPrices
+	}
+	page, err := list(ctx, q)
 	if r.cursor != "" && errors.Is(err, global.ErrMalformed) {
 		return Prices{}, problemf(http.StatusBadRequest, "%s", err)
 	}
@@ -155,6 +164,9 @@ func listPrices(ctx context.Context, n Node, r *request) (Prices, error) {
 	prices := make([]Price, len(page.Rows))
 	for i := range prices {
 		prices[i] = Price{Row: page.Rows[i]}
+		if r.pending && page.Rows[i].CreatedTime.IsZero() {
+			prices[i].Stored = new(false)
+		}
 	}
 	if r.verify {
 		verifier := newVerifier(n)
@@ -179,7 +191,7 @@ func listPrices(ctx context.Context, n Node, r *request) (Prices, error) {
 // format that 'gossip-price verify' accepts, plus metadata. Decoding a Price from JSON populates only Row.
 type Price struct {
 	consensus.Row
-	// Stored reports whether the row is in the database. It is omitted from lists of stored rows.
+	// Stored reports whether the row is in the database. In a list, only pending prices have it.
 	Stored *bool `json:"stored,omitempty"`
 	// StoredBy is the member that reported the row as stored. It is nil if this node saw the row itself.
 	StoredBy *signing.Address `json:"stored_by,omitempty"`

@@ -39,7 +39,7 @@ type query struct {
 	every            time.Duration
 	cursor           store.Cursor
 	limit            int
-	verify           bool
+	verify, pending  bool
 }
 
 // parseQuery parses the named parameters from a request.
@@ -172,6 +172,10 @@ var parameters = map[string]parameter{
 	"cursor": {
 		description: "Pagination cursor: the next field of the previous response.",
 		set:         setter(parseCursor, func(q *query) *store.Cursor { return &q.cursor }),
+	},
+	"pending": {
+		description: "If true or 1, the list includes the node's pending prices, with stored: false. Default: false.",
+		set:         setter(input.Bool, func(q *query) *bool { return &q.pending }),
 	},
 	"verify": {
 		description: "If true or 1, the node verifies each proof and adds the result as verified. Default: false.",

@@ -49,8 +49,8 @@ func (s *Server) priceRoutes() []route {
 		},
 		{
 			path:     "/v1/prices",
-			summary:  "List stored prices with their proofs, newest first.",
-			params:   []string{"pair", "from", "to", "since", "until", "limit", "cursor", "verify"},
+			summary:  "List stored prices, and optionally pending ones, with their proofs, newest first.",
+			params:   []string{"pair", "from", "to", "since", "until", "limit", "cursor", "verify", "pending"},
 			example:  "?limit=3",
 			endpoint: jsonEndpoint(s, listPrices),
 		},
