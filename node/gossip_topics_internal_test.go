@@ -67,8 +67,8 @@ func TestIgnoredMessagesDoNotCountAsLoad(t *testing.T) {
 func TestCatchUpServiceBlamesOnlyInvalidRequests(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
-	journal := newTestKeeper(t, network).journal
-	serve := syncService(network.Policy, journal).Handler
+	k := newTestKeeper(t, network)
+	serve := syncService(network.Policy, k.keeper).Handler
 	if _, err := serve(t.Context(), "", []byte{0xff}); !errors.Is(err, gossip.ErrInvalid) {
 		t.Errorf("malformed request: got %v, want %v", err, gossip.ErrInvalid)
 	}
@@ -77,7 +77,7 @@ func TestCatchUpServiceBlamesOnlyInvalidRequests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = journal.Close()
+	_ = k.journal.Close()
 	if _, err := serve(t.Context(), "", valid); err == nil || errors.Is(err, gossip.ErrInvalid) {
 		t.Errorf("closed journal: got %v, want an error that doesn't blame the peer", err)
 	}

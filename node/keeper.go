@@ -10,6 +10,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 )
 
@@ -18,6 +20,7 @@ import (
 // the writer stores them.
 type keeper struct {
 	journal       *store.Journal
+	attestations  *finality.Record
 	policy        consensus.Policy
 	engine        *consensus.Engine
 	announcer     *announcer
@@ -40,15 +43,23 @@ const (
 	keepRetry = 5 * time.Second
 )
 
-func newKeeper(env environment, m memory, journal *store.Journal, a *announcer) *keeper {
+func newKeeper(env environment, m memory, s stores, a *announcer) *keeper {
 	return &keeper{
-		journal:       journal,
+		journal:       s.journal,
+		attestations:  s.attestations,
 		policy:        env.policy,
 		rosterChanged: m.rosterChanged,
 		engine:        m.engine,
 		announcer:     a,
 		log:           env.log,
 		wake:          make(chan struct{}, 1),
+	}
+}
+
+// noteAttested records the signer's attestations, which stay unsettled until their certificates are kept.
+func (k *keeper) noteAttested(attested map[consensus.Round][]price.Pair) {
+	for round, pairs := range attested {
+		k.attestations.Attested(round, pairs)
 	}
 }
 
@@ -165,10 +176,12 @@ func (k *keeper) reconcileIfNeeded(kept []*consensus.Certificate) {
 	}
 }
 
-// closePairs tells the engine to stop working on the prices in these certificates.
+// closePairs tells the engine to stop working on the prices in these certificates, and settles the node's
+// attestations to them.
 func (k *keeper) closePairs(kept []*consensus.Certificate) {
 	for _, c := range kept {
 		k.engine.Certified(c)
+		k.attestations.Kept(c)
 	}
 }
 
@@ -193,3 +206,6 @@ func (k *keeper) Err() error {
 	defer k.mu.Unlock()
 	return cmp.Or(k.fault, k.journal.Stalled())
 }
+
+// Statement returns what the node can say about its own signing (rule 7.6).
+func (k *keeper) Statement() finality.Statement { return k.attestations.Statement(k.Err()) }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -34,7 +35,8 @@ func newTestKeeper(t *testing.T, network *storetest.Network) testKeeper {
 	}
 	announced := make(chan *consensus.Certificate, 2*maxQueued)
 	announcer := newAnnouncer(env, memory, func(e Event) { announced <- e.Certificate })
-	return testKeeper{newKeeper(env, memory, journal, announcer), announced}
+	attestations := finality.Open(env.policy, filepath.Join(t.TempDir(), "unsettled.json"), env.now)
+	return testKeeper{newKeeper(env, memory, stores{journal: journal, attestations: attestations}, announcer), announced}
 }
 
 // A certificate that is complete at shutdown is still written, and the journal is not reported as faulty.

@@ -138,7 +138,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		return nil, err
 	}
 	announcer := newAnnouncer(env, memory, parts.Observe)
-	keeper := newKeeper(env, memory, stores.journal, announcer)
+	keeper := newKeeper(env, memory, stores, announcer)
 	writer := writer.New(writer.Config{
 		Policy:        env.policy,
 		SettlePeriod:  cfg.SettlePeriod,
@@ -158,7 +158,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		Known:  append(known, parts.Peers...),
 		Static: parts.Peers != nil,
 		Topics: append(roundTopics(env, memory), heartbeatTopic(env, memory.members)),
-		Serve:  []gossip.ServeConfig{syncService(env.policy, stores.journal), direct.service()},
+		Serve:  []gossip.ServeConfig{syncService(env.policy, keeper), direct.service()},
 	})
 	if err != nil {
 		return nil, err
@@ -193,8 +193,8 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 
 // syncService returns the service for peers' catch-up requests. It marks invalid ones, so that gossip penalizes their
 // senders.
-func syncService(policy consensus.Policy, journal *store.Journal) gossip.ServeConfig {
-	service := catchup.Service(policy, journal)
+func syncService(policy consensus.Policy, k *keeper) gossip.ServeConfig {
+	service := catchup.Service(policy, k.journal, k)
 	serve := service.Handler
 	service.Handler = func(ctx context.Context, id peer.ID, request []byte) ([]byte, error) {
 		response, err := serve(ctx, id, request)

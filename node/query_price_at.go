@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 )
 
@@ -39,23 +40,21 @@ func (n *Node) AnswerAt(
 	ctx context.Context, pair price.Pair, at time.Time,
 ) (row consensus.Row, final bool, pendingSince time.Time, err error) {
 	// Read before the lookup, or a catch-up could finish in between and vouch for a row that it has just superseded.
-	caughtUp, mayLack := n.syncer.CaughtUp(), n.gaps.MayLack()
+	evidence, mayLack := n.syncer.Evidence(), n.gaps.MayLack()
 	signed, journalErr := n.signedAt(ctx, pair, at)
 	if row, err = n.storedOrSigned(ctx, pair, at, signed, journalErr); err != nil {
 		return row, false, time.Time{}, err
 	}
 
-	round := n.policy.RoundAt(at)
-	// A member accepts signatures for GP_CLOCKSKEW after the round ends, and its clock may be that far behind.
-	closed := round.Start().Add(n.policy.Interval + 2*n.policy.ClockSkew)
+	later := finality.Span{First: row.Round() + 1, Last: consensus.Round(at.Unix())} // a price there would replace it
 	switch {
 	case row.CreatedTime.IsZero(): // pending
-	case row.Round() == round:
+	case n.roundContains(ctx, &row, at):
 		final = true
-	case !caughtUp.After(closed):
-		n.syncer.ConfirmSoon()
+	case !evidence.HasAll(later):
+		n.syncer.ConfirmSoon(later)
 	case journalErr == nil && n.members.MayWrite(n.now()): // with an outdated roster, a catch-up ignores certificates
-		final = n.syncer.WitnessesNeeded() == 0 || !mayLack(row.Round(), round)
+		final = evidence.IsAlone() || !mayLack(row.Round(), n.policy.RoundAt(at))
 	}
 	// Read after the lookup, so that every price that the node had by then is either covered or already stored.
 	if journalErr == nil {
@@ -64,6 +63,23 @@ func (n *Node) AnswerAt(
 		pendingSince, _ = n.journal.PendingSince(ctx) // without the journal, no lookup could find those prices
 	}
 	return row, final, pendingSince, nil
+}
+
+// roundContains reports whether a row's round is known to last until at. It isn't if the database's previous row is from
+// a round of another interval, because other members may still be signing such rounds.
+func (n *Node) roundContains(ctx context.Context, row *consensus.Row, at time.Time) bool {
+	if at.Sub(row.RoundTime.Time) < time.Second { // no round is shorter
+		return true
+	}
+	if n.policy.RoundAt(at) != row.Round() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, fallbackTimeout)
+	defer cancel()
+	query := store.Query{Network: n.cfg.Network, Pair: row.Pair, Until: row.RoundTime.Time, Limit: 1}
+	previous, err := n.prices.List(ctx, query)
+	isOffGrid := func(r consensus.Row) bool { return n.policy.RoundAt(r.RoundTime.Time) != r.Round() }
+	return err == nil && !slices.ContainsFunc(previous.Rows, isOffGrid)
 }
 
 // storedOrSigned combines the results of signedAt with the database's price at the same time.

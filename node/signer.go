@@ -62,6 +62,7 @@ func (s *signer) step(ctx context.Context) (idle time.Duration) {
 	if err != nil {
 		s.log.Error("failed to sign", "round_time", logattr.RoundTime(s.policy.RoundAt(now)), "err", err)
 	}
+	s.keeper.noteAttested(step.Attested)
 	for _, report := range step.Reports {
 		s.link.publish(ctx, reportMessage, report)
 	}

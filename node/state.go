@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"maps"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/internal/catchup"
+	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/node/internal/metrics"
@@ -24,9 +26,10 @@ import (
 
 // stores holds a node's persistent state.
 type stores struct {
-	journal *store.Journal
-	prices  store.Prices
-	earlier rosterhistory.Lists
+	journal      *store.Journal
+	prices       store.Prices
+	earlier      rosterhistory.Lists
+	attestations *finality.Record
 }
 
 // memory is the in-memory state that a node's components share. Each field is safe for concurrent use.
@@ -58,6 +61,7 @@ func openStores(ctx context.Context, env environment, prices store.Prices, opene
 		return stores{}, err
 	}
 	opened.add(journal.Close)
+	attestations := openAttestations(env, opened)
 	earlier, err := rosterhistory.Load(ctx, journal, &env.policy, env.currentRound())
 	if err != nil {
 		env.log.Warn("failed to record member list", "err", err) // not fatal, so a node can start on a full disk
@@ -69,7 +73,19 @@ func openStores(ctx context.Context, env environment, prices store.Prices, opene
 		}
 		opened.add(prices.Close)
 	}
-	return stores{journal: journal, prices: prices, earlier: earlier}, nil
+	return stores{journal: journal, prices: prices, earlier: earlier, attestations: attestations}, nil
+}
+
+// openAttestations opens the record of the node's unsettled attestations, and saves it when the node closes.
+func openAttestations(env environment, opened *closer) *finality.Record {
+	record := finality.Open(env.policy, filepath.Join(env.cfg.DataDir, env.cfg.Network+".unsettled.json"), env.now)
+	opened.add(func() error {
+		if err := record.Save(); err != nil {
+			env.log.Debug("the next run will count earlier rounds as unsettled", "err", err) // as after a crash
+		}
+		return nil
+	})
+	return record
 }
 
 // restoreMemory creates the in-memory state and seeds it with the journal's latest certificates.

@@ -614,10 +614,13 @@ func (x *Want) GetHave() []byte {
 	return nil
 }
 
-// Found is the response to a Want. It lists certificates in the order of rule 7.1.
+// Found is the response to a Want. It lists certificates in the order of rule 7.1, followed by the responder's
+// statement (rule 7.6).
 type Found struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reports       []*Report              `protobuf:"bytes,1,rep,name=reports,proto3" json:"reports,omitempty"`
+	Before        uint64                 `protobuf:"varint,2,opt,name=before,proto3" json:"before,omitempty"`              // the first round that it may still sign, Unix seconds; 0 means no statement
+	Unsettled     []uint64               `protobuf:"varint,3,rep,packed,name=unsettled,proto3" json:"unsettled,omitempty"` // the first and last round of each of up to 32 ranges, Unix seconds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -655,6 +658,20 @@ func (*Found) Descriptor() ([]byte, []int) {
 func (x *Found) GetReports() []*Report {
 	if x != nil {
 		return x.Reports
+	}
+	return nil
+}
+
+func (x *Found) GetBefore() uint64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
+func (x *Found) GetUnsettled() []uint64 {
+	if x != nil {
+		return x.Unsettled
 	}
 	return nil
 }
@@ -720,9 +737,11 @@ const file_consensus_wire_wire_proto_rawDesc = "" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x14\n" +
 	"\x05until\x18\x03 \x01(\x04R\x05until\x12\x14\n" +
 	"\x05pairs\x18\x04 \x03(\tR\x05pairs\x12\x12\n" +
-	"\x04have\x18\x05 \x01(\fR\x04have\"9\n" +
+	"\x04have\x18\x05 \x01(\fR\x04have\"o\n" +
 	"\x05Found\x120\n" +
-	"\areports\x18\x01 \x03(\v2\x16.gossipprice.v2.ReportR\areportsB5Z3github.com/gossip-price/gossip-price/consensus/wireb\x06proto3"
+	"\areports\x18\x01 \x03(\v2\x16.gossipprice.v2.ReportR\areports\x12\x16\n" +
+	"\x06before\x18\x02 \x01(\x04R\x06before\x12\x1c\n" +
+	"\tunsettled\x18\x03 \x03(\x04R\tunsettledB5Z3github.com/gossip-price/gossip-price/consensus/wireb\x06proto3"
 
 var (
 	file_consensus_wire_wire_proto_rawDescOnce sync.Once

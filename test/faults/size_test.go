@@ -38,3 +38,10 @@ func marginSeeds() []int {
 	}
 	return smallOrFull([]int{4, 5, 6, 9, 18}, all)
 }
+
+// finalityTrials returns the members and quorum of each network, the seeds, and the time between the moments in a round
+// at which a fault begins.
+func finalityTrials() (networks [][2]int, seeds uint64, step time.Duration) {
+	networks = smallOrFull([][2]int{{4, 3}, {5, 3}}, [][2]int{{3, 2}, {3, 3}, {4, 2}, {4, 3}, {5, 3}, {5, 4}, {7, 5}})
+	return networks, smallOrFull[uint64](1, 2), smallOrFull(30*time.Millisecond, 15*time.Millisecond)
+}

@@ -1,5 +1,5 @@
 // Package catchup fetches the certificates that a node missed from its peers, and serves their requests in turn.
-// See rules 7.1 to 7.5 in docs/internals/protocol.md.
+// See rules 7.1 to 7.6 in docs/internals/protocol.md.
 package catchup
 
 import (
@@ -20,6 +20,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/internal/finality"
 )
 
 // Peers is a node's connection to the other nodes.
@@ -38,8 +39,8 @@ type Peers interface {
 type Keeper interface {
 	// KeepFetched writes verified certificates, and returns how many were new.
 	KeepFetched(ctx context.Context, list []*consensus.Certificate) (int, error)
-	// Err returns why the journal isn't writable, or nil.
-	Err() error
+	// Statement returns what the node can say about its own signing.
+	Statement() finality.Statement
 }
 
 // Config holds a Syncer's settings and dependencies.
@@ -68,8 +69,8 @@ type Syncer struct {
 	syncRequested atomic.Bool      // set by SyncAllSoon
 	busy          sync.Map         // the peers that are reserved
 
-	compared       atomic.Pointer[comparisons]
-	finalityWanted atomic.Bool // set by ConfirmSoon
+	compared    atomic.Pointer[comparisons]
+	unconfirmed atomic.Uint64 // the oldest round that ConfirmSoon was called for, or 0
 }
 
 // Rule 7.4: a node queries two newly connected peers, one peer every minute, and two peers before each later
@@ -83,7 +84,7 @@ const (
 	// peerPoll is how often the syncer looks for new peers.
 	peerPoll = 3 * time.Second
 	// syncPage is the number of old rounds that a routine catch-up compares at a time. It covers a whole day if rounds
-	// last five minutes or more.
+	// last five minutes or more. Half of it must exceed finality.SettleRounds.
 	syncPage = 300
 	// maxCompared limits the peers whose last catch-up is remembered.
 	maxCompared = 256
@@ -107,7 +108,8 @@ func (s *Syncer) Run(ctx context.Context) {
 	defer requests.Wait()
 	requests.Go(func() { s.fetchMissed(ctx) })
 	newcomers := rate.NewLimiter(rate.Every(syncInterval/syncPeers), syncPeers)
-	lastSync, lastWitnesses, page := time.Now(), time.Now(), 0
+	lastSync, page := time.Now(), 0
+	var lastWitnesses time.Time
 	var before []peer.ID
 	for global.Wait(ctx, global.UntilTick(peerPoll)) {
 		peers := s.syncCandidates()
@@ -117,9 +119,10 @@ func (s *Syncer) Run(ctx context.Context) {
 			s.compared.Store(newComparisons(0)) // a catch-up in flight updates the old one
 			requested = syncPeers
 		}
-		if time.Since(lastWitnesses) >= syncInterval && s.finalityWanted.Swap(false) {
-			requested = max(requested, s.WitnessesNeeded())
-			lastWitnesses = time.Now()
+		var unconfirmed consensus.Round
+		if time.Since(lastWitnesses) >= syncInterval && s.unconfirmed.Load() != 0 {
+			unconfirmed, lastWitnesses = consensus.Round(s.unconfirmed.Swap(0)), time.Now()
+			requested = max(requested, s.currentTerm().Quorum, len(s.currentTerm().Members))
 		}
 		for i, id := range peers {
 			isRequested := i < requested
@@ -131,7 +134,7 @@ func (s *Syncer) Run(ctx context.Context) {
 			}
 			lastSync = time.Now()
 			c, counter := s.compared.Load(), page
-			requests.Go(func() { s.catchUp(ctx, id, c, counter) })
+			requests.Go(func() { s.catchUp(ctx, id, c, counter, unconfirmed) })
 			if isDue {
 				page++
 			}
@@ -140,17 +143,21 @@ func (s *Syncer) Run(ctx context.Context) {
 	}
 }
 
-// comparisons holds the start of the last successful catch-up with each peer.
+// comparisons holds the last successful catch-up with each peer.
 type comparisons struct {
-	byPeer    *lru.Cache[peer.ID, moment]
+	byPeer    *lru.Cache[peer.ID, comparison]
 	otherwise consensus.Round // for all other peers
 }
 
-// moment is a reading of both clocks, so that it stays usable after the wall clock is set back.
-type moment struct{ wall, monotonic time.Time }
+// comparison is a successful catch-up.
+type comparison struct {
+	finality.Witness
+	// When it began, by both clocks, so that it stays usable after the wall clock is set back.
+	wall, monotonic time.Time
+}
 
 func newComparisons(otherwise consensus.Round) *comparisons {
-	byPeer, _ := lru.New[peer.ID, moment](maxCompared) // only fails for a size below 1
+	byPeer, _ := lru.New[peer.ID, comparison](maxCompared) // only fails for a size below 1
 	return &comparisons{byPeer: byPeer, otherwise: otherwise}
 }
 
@@ -209,45 +216,61 @@ func (s *Syncer) syncCandidates() []peer.ID {
 // catchUp requests the missing certificates of the newest page, of the rounds since the last catch-up with the peer,
 // and of one older page, which the counter selects in rotation. A gap in that page is unlikely to be the only one, so it
 // then requests everything. The newest page goes first, so that a peer that never responds costs little.
-func (s *Syncer) catchUp(ctx context.Context, id peer.ID, compared *comparisons, counter int) {
+//
+// If unconfirmed isn't 0, the catch-up also goes back to that round, unless an earlier one with the peer did.
+func (s *Syncer) catchUp(
+	ctx context.Context, id peer.ID, compared *comparisons, counter int, unconfirmed consensus.Round,
+) {
 	if !s.reserveWhenFree(ctx, id) {
 		s.Log.Debug("catch-up skipped because the peer is busy", "peer", id)
 		return
 	}
 	defer s.release(id)
 
-	began := moment{wall: s.Now(), monotonic: time.Now()}
-	now, step := s.Policy.RoundAt(began.wall), consensus.Round(s.Policy.Interval/time.Second)
+	result := comparison{wall: s.Now(), monotonic: time.Now()}
+	now, step := s.Policy.RoundAt(result.wall), consensus.Round(s.Policy.Interval/time.Second)
 	oldest, length := s.Policy.WantFrom(now), syncPage*step
 	pageBefore := func(r consensus.Round) consensus.Round { return max(oldest+length, r-r%step) - length }
 	recent := pageBefore(now)
-	if _, ok := s.fetchRange(ctx, id, recent, now); !ok {
+	newest := s.fetchRange(ctx, id, recent, now)
+	if !newest.ok {
 		return
 	}
+	result.Statement = newest.statement
 	if recent == oldest {
-		compared.byPeer.Add(id, began)
+		compared.byPeer.Add(id, result)
 		return
 	}
+
 	since := compared.otherwise
+	result.From = recent
 	if last, found := compared.byPeer.Get(id); found {
-		since = s.Policy.RoundAt(last.wall)
+		since, result.From = s.Policy.RoundAt(last.wall), last.From
 	}
 	if since > now { // the clock was set back
 		since = 0
 	}
+	if unconfirmed != 0 && unconfirmed < result.From {
+		since = min(since, unconfirmed)
+	}
 	if since < recent+length/2 { // the rounds just before since may have reached the peer later
-		if _, ok := s.fetchRange(ctx, id, pageBefore(since), recent); !ok {
+		if !s.fetchRange(ctx, id, pageBefore(since), recent).ok {
 			return
 		}
+		result.From = min(result.From, pageBefore(since))
 	}
+	if result.From <= oldest { // older rounds are left to the gap finder
+		result.From = 0
+	}
+
 	pages := (recent - oldest + length - 1) / length
 	until := recent - consensus.Round(counter)%pages*length
-	fetched, ok := s.fetchRange(ctx, id, pageBefore(until), until)
-	if fetched > 0 {
-		_, ok = s.fetchRange(ctx, id, oldest, recent)
+	older := s.fetchRange(ctx, id, pageBefore(until), until)
+	if older.fetched > 0 {
+		older = s.fetchRange(ctx, id, oldest, recent)
 	}
-	if ok {
-		compared.byPeer.Add(id, began)
+	if older.ok {
+		compared.byPeer.Add(id, result)
 	}
 }
 

@@ -3,6 +3,8 @@ package catchup
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -126,26 +129,76 @@ func TestOverloadedNodeRequestsMissedRoundFromOnePeer(t *testing.T) {
 	})
 }
 
-// With only one member queried, the other three could have signed a price that this node has never seen.
-func TestCaughtUpNeedsEnoughMembersAndAJournal(t *testing.T) {
+func (n *testNetwork) wantAll(situation string, rounds finality.Span, want bool) {
+	n.t.Helper()
+	if got := n.syncer.Evidence().HasAll(rounds); got != want {
+		n.t.Errorf("%s: HasAll = %t, want %t", situation, got, want)
+	}
+}
+
+// Three of the five members can sign a price, so three must state that they didn't.
+func TestEvidenceNeedsEnoughStatementsAndAJournal(t *testing.T) {
 	t.Parallel()
-	simulate(t, func(t *testing.T, n *testNetwork) {
-		want := func(situation string, want bool) {
-			t.Helper()
-			if at := n.syncer.CaughtUp(); at.IsZero() == want {
-				t.Errorf("%s: CaughtUp = %v, want a time: %t", situation, at, want)
-			}
-		}
+	simulate(t, func(_ *testing.T, n *testNetwork) {
+		rounds := finality.Span{First: n.start - 600, Last: n.start - 300}
 		n.connect(n.Roster[1])
 		n.connect(signing.Address{1})
 		n.runFor(firstPass)
-		want("a member and a non-member", false)
+		n.wantAll("a member and a non-member", rounds, false)
+
+		signer := n.connect(n.Roster[2])
+		signer.unsettled = []finality.Span{{First: n.start - 420, Last: n.start - 420}}
+		n.syncer.ConfirmSoon(rounds)
+		n.runFor(firstPass)
+		n.wantAll("the second member attested", rounds, false)
+		n.wantAll("after its attestation", finality.Span{First: n.start - 360, Last: n.start - 300}, true)
+		n.wantAll("the current round", finality.Span{First: n.start, Last: n.start}, false)
+
+		n.own.fault = errors.New("disk is full")
+		n.wantAll("journal failure", finality.Span{First: n.start - 360, Last: n.start - 300}, false)
+	})
+}
+
+func TestMembersWithoutStatementsCountOnlyIfAllRespond(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(_ *testing.T, n *testNetwork) {
+		rounds := finality.Span{First: n.start - 600, Last: n.start - 300}
+		for i, member := range n.Roster[1:] {
+			n.connect(member).respond = func(context.Context, peer.ID, []byte) ([]byte, error) { return foundWith() }
+			n.syncer.ConfirmSoon(rounds)
+			n.runFor(firstPass)
+			n.wantAll(fmt.Sprint(i+1, " of 4 peers"), rounds, i == 3)
+		}
+	})
+}
+
+// After a restart, routine catch-ups go back only to the node's newest certificate, and a peer may have an older one.
+func TestEvidenceCoversOnlyTheRequestedRounds(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(_ *testing.T, n *testNetwork) {
+		n.syncer.compared.Store(newComparisons(n.start))
+		missed := n.signed(20 * time.Hour)
+		rounds := finality.Span{First: missed.Round, Last: missed.Round}
+		n.connect(n.Roster[1], missed)
 		n.connect(n.Roster[2])
 		n.runFor(firstPass)
-		want("two members", true)
-		n.own.fault = errors.New("disk is full")
-		want("journal failure", false)
+		n.wantKept(0)
+		n.wantAll("after the routine catch-ups", rounds, false)
+		n.syncer.ConfirmSoon(rounds)
+		n.runFor(firstPass)
+		n.wantKept(1)
+		n.wantAll("after a client has asked", rounds, true)
 	})
+}
+
+func TestReleasesCanIgnoreTheLongestStatement(t *testing.T) {
+	t.Parallel()
+	const lastRound = 1 << 40
+	longest := slices.Repeat([]finality.Span{{First: lastRound, Last: lastRound}}, finality.MaxUnsettled)
+	data, err := encodeStatement(finality.Statement{Before: lastRound, Unsettled: longest})
+	if limit := consensus.WireSize(0); err != nil || len(data) > limit {
+		t.Errorf("got %d bytes and error %v, want at most %d bytes", len(data), err, limit)
+	}
 }
 
 func TestFirstSignedNeedsOneCertificateOrEnoughMembers(t *testing.T) {
@@ -196,8 +249,8 @@ func TestOvertakenCatchUpFetchesTheRest(t *testing.T) {
 			n.own.keep(t, first) // from the faster peer
 			return foundWith(first)
 		}
-		if fetched, ok := n.syncer.fetchRange(t.Context(), slow.id, first.Round, second.Round); fetched != 1 || !ok {
-			t.Errorf("got %d new certificates and success %t, want 1 and true", fetched, ok)
+		if got := n.syncer.fetchRange(t.Context(), slow.id, first.Round, second.Round); got.fetched != 1 || !got.ok {
+			t.Errorf("got %d new certificates and success %t, want 1 and true", got.fetched, got.ok)
 		}
 	})
 }

@@ -4,55 +4,57 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/internal/finality"
 )
 
-// WitnessesNeeded returns how many other members a node must catch up with, so that the rest can't form a quorum.
-func (s *Syncer) WitnessesNeeded() int {
-	term := s.currentTerm()
-	if term.Open { // the number of members is unknown
-		if s.HasBootstrap || len(s.Peers.TopicPeers()) > 0 || s.compared.Load().byPeer.Len() > 0 {
-			return max(1, term.Quorum-1)
-		}
-		return term.Quorum - 1
+// Evidence returns what the catch-ups so far have shown about other nodes' certificates (rule 7.6).
+func (s *Syncer) Evidence() finality.Evidence {
+	now := s.Now().UTC()
+	e := finality.Evidence{
+		Self:      s.Self,
+		Roster:    s.Policy.Members(),
+		Current:   s.Policy.At(now),
+		Witnesses: map[signing.Address]finality.Witness{},
 	}
-	needed := max(0, min(len(term.Members), consensus.MaxSigners)-term.Quorum)
-	if !term.Has(s.Self) || needed == 0 && len(term.Members) > 1 { // a node can miss a certificate that it co-signed
-		needed++
-	}
-	return needed
-}
-
-// CaughtUp returns the latest time since which the node has caught up with enough members, or the zero time.
-func (s *Syncer) CaughtUp() time.Time {
-	if s.Keeper.Err() != nil { // certificates may be waiting for the journal
-		return time.Time{}
-	}
-	now, needed := s.Now().UTC(), s.WitnessesNeeded()
-	if needed == 0 {
-		return now
-	}
-	term, byPeer := s.currentTerm(), s.compared.Load().byPeer
-	var ages []time.Duration
+	byPeer := s.compared.Load().byPeer
 	for _, id := range byPeer.Keys() {
-		if began, ok := byPeer.Peek(id); ok && term.Has(s.Peers.AddressOf(id)) {
-			ages = append(ages, max(now.Sub(began.wall), time.Since(began.monotonic)))
+		if last, ok := byPeer.Peek(id); ok {
+			age := max(now.Sub(last.wall), time.Since(last.monotonic))
+			last.Before = min(last.Before, s.closedBefore(now.Add(-age)))
+			e.Witnesses[s.Peers.AddressOf(id)] = last.Witness
 		}
 	}
-	if len(ages) < needed {
-		return time.Time{}
+	own := s.Keeper.Statement()
+	own.Before = min(own.Before, s.closedBefore(now))
+	e.Witnesses[s.Self] = finality.Witness{Statement: own}
+
+	e.Enough = e.Current.Quorum
+	if s.HasBootstrap || len(s.Peers.TopicPeers()) > 0 || byPeer.Len() > 0 { // the node isn't alone
+		e.Enough = max(2, e.Enough)
 	}
-	slices.Sort(ages)
-	return now.Add(-ages[needed-1])
+	return e
 }
 
-// ConfirmSoon makes Run catch up with enough members for CaughtUp to advance. Run does that at most once a minute.
-func (s *Syncer) ConfirmSoon() { s.finalityWanted.Store(true) }
+// closedBefore returns the first round that may still get a certificate at the given time. A member accepts signatures
+// for GP_CLOCKSKEW after a round ends, and its clock may be that far behind.
+func (s *Syncer) closedBefore(at time.Time) consensus.Round {
+	return s.Policy.RoundAt(at.Add(-2 * s.Policy.ClockSkew))
+}
+
+// ConfirmSoon makes Run catch up with every member, so that Evidence covers the rounds. It does nothing while they can
+// still be signed. Run does that at most once a minute.
+func (s *Syncer) ConfirmSoon(rounds finality.Span) {
+	oldest := consensus.Round(s.unconfirmed.Load())
+	if rounds.Last < s.closedBefore(s.Now()) && (oldest == 0 || rounds.First < oldest) {
+		s.unconfirmed.Store(uint64(rounds.First)) // a caller that loses a race calls again
+	}
+}
 
 // FirstSigned returns a peer's oldest certified round in an inclusive range, or 0 if no peer has one (rule 7.5). It
 // fails if the members that didn't respond could have formed a quorum.
@@ -85,7 +87,7 @@ func (s *Syncer) firstSignedAt(ctx context.Context, id peer.ID, from, until cons
 	last := until - until%step
 	length := last - s.Policy.WantFrom(last) // of the longest request
 	for first := from - from%step; first <= last; first += length + step {
-		certificates, err := s.requestCertificates(ctx, id, &s.Policy, first, min(first+length, last))
+		certificates, _, err := s.requestCertificates(ctx, id, &s.Policy, first, min(first+length, last))
 		if err != nil {
 			return 0, err
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -41,9 +42,10 @@ type fakePeer struct {
 
 // fakeKeeper writes to a real journal.
 type fakeKeeper struct {
-	journal *store.Journal
-	term    store.Term
-	fault   error
+	journal   *store.Journal
+	term      store.Term
+	fault     error
+	unsettled []finality.Span
 }
 
 func (k *fakeKeeper) KeepFetched(ctx context.Context, list []*consensus.Certificate) (int, error) {
@@ -51,7 +53,12 @@ func (k *fakeKeeper) KeepFetched(ctx context.Context, list []*consensus.Certific
 	return len(kept), err
 }
 
-func (k *fakeKeeper) Err() error { return k.fault }
+func (k *fakeKeeper) Statement() finality.Statement {
+	if k.fault != nil {
+		return finality.Statement{Before: 1}
+	}
+	return finality.Statement{Before: consensus.Round(time.Now().Unix()), Unsettled: k.unsettled}
+}
 
 func newKeeper(t *testing.T, term store.Term) *fakeKeeper {
 	t.Helper()
@@ -99,7 +106,7 @@ func simulate(t *testing.T, test func(*testing.T, *testNetwork)) {
 // connect adds a peer that has the given certificates.
 func (n *testNetwork) connect(address signing.Address, has ...*consensus.Certificate) *fakePeer {
 	p := &fakePeer{fakeKeeper: newKeeper(n.t, n.Term()), id: peer.ID(address.String()), address: address}
-	p.respond = Service(n.Policy, p.journal).Handler
+	p.respond = Service(n.Policy, p.journal, p.fakeKeeper).Handler
 	p.keep(n.t, has...)
 	n.peers[p.id] = p
 	return p

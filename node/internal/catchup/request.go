@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/node/internal/logattr"
 )
 
@@ -43,29 +44,41 @@ func (s *Syncer) reserveWhenFree(ctx context.Context, id peer.ID) bool {
 
 func (s *Syncer) release(id peer.ID) { s.busy.Delete(id) }
 
-// fetchRange requests a range of rounds from a peer (rule 7.1), and returns the number of new certificates and whether
-// it succeeded. If the peer has a round of another interval, it continues from there with a step that divides both.
-// A smaller step may need several requests for the range. The caller must have reserved the peer.
-func (s *Syncer) fetchRange(ctx context.Context, id peer.ID, oldest, until consensus.Round) (total int, _ bool) {
+// outcome is the result of one or more exchanges with a peer.
+type outcome struct {
+	ok        bool
+	fetched   int                // the number of new certificates
+	last      consensus.Round    // the round of the last valid certificate, new or not
+	statement finality.Statement // from the first response
+}
+
+// fetchRange requests a range of rounds from a peer (rule 7.1). If the peer has a round of another interval, it
+// continues from there with a step that divides both. A smaller step may need several requests for the range. The
+// caller must have reserved the peer.
+func (s *Syncer) fetchRange(ctx context.Context, id peer.ID, oldest, until consensus.Round) (total outcome) {
 	grid := s.Policy
 	var overtaken []consensus.Round // the last rounds of responses with nothing new
 	for ctx.Err() == nil && len(overtaken) < maxOvertaken {
 		from := max(oldest, grid.WantFrom(until))
-		fetched, last, ok := s.syncWithPeer(ctx, id, &grid, from, until)
+		o := s.syncWithPeer(ctx, id, &grid, from, until)
+		if total.statement.Before == 0 {
+			total.statement = o.statement
+		}
 		switch step := consensus.Round(grid.Interval / time.Second); {
-		case fetched > 0: // the response may have been truncated
-			total += fetched
-		case last%step != 0:
-			grid.Interval, until = time.Duration(gcd(last, step))*time.Second, last
-		case ok && last != 0 && !slices.Contains(overtaken, last): // another peer was faster, but there may be more
-			overtaken = append(overtaken, last)
-		case ok && from > oldest:
+		case o.fetched > 0: // the response may have been truncated
+			total.fetched += o.fetched
+		case o.last%step != 0:
+			grid.Interval, until = time.Duration(gcd(o.last, step))*time.Second, o.last
+		case o.ok && o.last != 0 && !slices.Contains(overtaken, o.last): // another peer was faster, but there may be more
+			overtaken = append(overtaken, o.last)
+		case o.ok && from > oldest:
 			until = from - step
 		default:
-			return total, ok
+			total.ok = o.ok
+			return total
 		}
 	}
-	return total, false
+	return total
 }
 
 // gcd returns the greatest common divisor of a and b.
@@ -76,53 +89,64 @@ func gcd(a, b consensus.Round) consensus.Round {
 	return a
 }
 
-// syncWithPeer fetches certificates from a peer that the caller has reserved, and logs and counts the result.
-// It returns the results of fetchCertificates, and whether the exchange succeeded.
+// syncWithPeer performs one exchange with a peer that the caller has reserved, writes the new certificates to the
+// journal, and logs and counts the result.
 func (s *Syncer) syncWithPeer(
 	ctx context.Context, id peer.ID, grid *consensus.Policy, from, until consensus.Round,
-) (fetched int, last consensus.Round, ok bool) {
-	fetched, last, err := s.fetchCertificates(ctx, id, grid, from, until)
-	s.Synced(fetched, err)
+) outcome {
+	certificates, statement, err := s.requestCertificates(ctx, id, grid, from, until)
+	o := outcome{statement: statement}
+	if len(certificates) > 0 {
+		o.last = certificates[len(certificates)-1].Round
+		o.fetched, err = s.Keeper.KeepFetched(ctx, certificates)
+	}
+	if o.fetched > 0 {
+		log := logattr.WithCertificates(s.Log, certificates)
+		log.Info("missed certificates fetched", "certificates", o.fetched, "peer", id)
+	}
+	s.Synced(o.fetched, err)
 	if err != nil {
 		s.Log.Debug("certificate sync failed", "peer", id, "err", err)
 	}
-	return fetched, last, err == nil
+	o.ok = err == nil
+	return o
 }
 
-// fetchCertificates performs one exchange with a peer, and writes the new certificates to the journal.
-// It returns their number, and the round of the last valid certificate, new or not.
-func (s *Syncer) fetchCertificates(
-	ctx context.Context, id peer.ID, grid *consensus.Policy, from, until consensus.Round,
-) (int, consensus.Round, error) {
-	certificates, err := s.requestCertificates(ctx, id, grid, from, until)
-	if err != nil || len(certificates) == 0 {
-		return 0, 0, err
-	}
-	fetched, err := s.Keeper.KeepFetched(ctx, certificates)
-	if fetched > 0 {
-		log := logattr.WithCertificates(s.Log, certificates)
-		log.Info("missed certificates fetched", "certificates", fetched, "peer", id)
-	}
-	return fetched, certificates[len(certificates)-1].Round, err
-}
-
-// requestCertificates sends a Want to a peer, and returns the valid certificates of its Found.
+// requestCertificates sends a Want to a peer, and returns the valid certificates and the statement of its Found.
 func (s *Syncer) requestCertificates(
 	ctx context.Context, id peer.ID, grid *consensus.Policy, from, until consensus.Round,
-) ([]*consensus.Certificate, error) {
+) ([]*consensus.Certificate, finality.Statement, error) {
 	want, err := s.buildWant(ctx, grid, from, until)
 	if err != nil {
-		return nil, err
+		return nil, finality.Statement{}, err
 	}
-	found, err := s.Peers.Request(ctx, id, syncProtocol(s.Policy.Network), want)
+	response, err := s.Peers.Request(ctx, id, syncProtocol(s.Policy.Network), want)
 	if err != nil {
-		return nil, err
+		return nil, finality.Statement{}, err
 	}
-	certificates, err := s.verifyFound(found, from, LastSecond(until, grid.Interval))
+	found := new(wire.Found)
+	var certificates []*consensus.Certificate
+	if err = consensus.Decode(response, found, consensus.MaxFound); err == nil {
+		certificates, err = s.verifyFound(found, from, LastSecond(until, grid.Interval))
+	}
 	if errors.Is(err, consensus.ErrRejected) {
 		s.Peers.Penalize(id)
 	}
-	return certificates, err
+	return certificates, statementIn(found), err
+}
+
+// statementIn returns a response's statement (rule 7.6).
+func statementIn(found *wire.Found) finality.Statement {
+	bounds := found.GetUnsettled()
+	if found.GetBefore() == 0 || len(bounds)%2 != 0 || len(bounds) > 2*finality.MaxUnsettled {
+		return finality.NoStatement()
+	}
+	statement := finality.Statement{Before: consensus.Round(found.GetBefore())}
+	for span := range slices.Chunk(bounds, 2) {
+		first, last := consensus.Round(span[0]), consensus.Round(span[1])
+		statement.Unsettled = append(statement.Unsettled, finality.Span{First: first, Last: last})
+	}
+	return statement
 }
 
 // LastSecond returns the last second of a round. A round of another interval can begin as late as that.
@@ -148,11 +172,7 @@ func (s *Syncer) buildWant(ctx context.Context, grid *consensus.Policy, from, un
 
 // verifyFound returns the certificates in a peer's response that have a quorum and are in the requested
 // range. A single forged certificate invalidates the whole response.
-func (s *Syncer) verifyFound(data []byte, from, until consensus.Round) ([]*consensus.Certificate, error) {
-	found := new(wire.Found)
-	if err := consensus.Decode(data, found, consensus.MaxFound); err != nil {
-		return nil, err
-	}
+func (s *Syncer) verifyFound(found *wire.Found, from, until consensus.Round) ([]*consensus.Certificate, error) {
 	var certificates []*consensus.Certificate
 	for _, report := range found.GetReports() {
 		c, err := s.Engine.ReceiveCertificate(s.Now(), report)

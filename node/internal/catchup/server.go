@@ -6,12 +6,15 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 )
 
@@ -19,6 +22,7 @@ import (
 type server struct {
 	policy  consensus.Policy
 	journal *store.Journal
+	keeper  Keeper
 }
 
 const (
@@ -34,8 +38,8 @@ func syncProtocol(network string) string { return global.Topic(network, "sync") 
 
 // Service returns the gossip service that serves peers' requests from the journal. For an invalid request, its
 // handler's error wraps consensus.ErrRejected.
-func Service(policy consensus.Policy, journal *store.Journal) gossip.ServeConfig {
-	s := &server{policy: policy, journal: journal}
+func Service(policy consensus.Policy, journal *store.Journal, keeper Keeper) gossip.ServeConfig {
+	s := &server{policy: policy, journal: journal, keeper: keeper}
 	return gossip.ServeConfig{
 		Protocol:    syncProtocol(policy.Network),
 		MaxRequest:  consensus.WireSize(consensus.MaxWant),
@@ -48,6 +52,10 @@ func Service(policy consensus.Policy, journal *store.Journal) gossip.ServeConfig
 // The requester can't say which rounds between its own it has, so it gets only the newest of those, at the end.
 func (s *server) serveWant(ctx context.Context, _ peer.ID, request []byte) ([]byte, error) {
 	want, err := consensus.ReadWant(request)
+	if err != nil {
+		return nil, err
+	}
+	statement, err := encodeStatement(s.keeper.Statement()) // first, so that the index has what it calls settled
 	if err != nil {
 		return nil, err
 	}
@@ -69,11 +77,11 @@ func (s *server) serveWant(ctx context.Context, _ peer.ID, request []byte) ([]by
 			break
 		}
 	}
-	reports, err := s.journal.Reports(ctx, append(roots, between...), consensus.MaxFound)
+	reports, err := s.journal.Reports(ctx, append(roots, between...), consensus.MaxFound-len(statement))
 	if err != nil {
 		return nil, err
 	}
-	return encodeFound(reports), nil
+	return append(encodeFound(reports), statement...), nil
 }
 
 // stillCounts reports whether a requester with this node's roster would accept a certificate. It excludes
@@ -92,4 +100,14 @@ func encodeFound(reports [][]byte) (found []byte) {
 		found = protowire.AppendBytes(found, report)
 	}
 	return found
+}
+
+// encodeStatement builds the other fields of a wire.Found. They take less than the 1 KiB of unknown fields that every
+// release allows (rule 3.2).
+func encodeStatement(statement finality.Statement) ([]byte, error) {
+	found := &wire.Found{Before: uint64(statement.Before)}
+	for _, span := range statement.Unsettled {
+		found.Unsettled = append(found.Unsettled, uint64(span.First), uint64(span.Last))
+	}
+	return proto.Marshal(found)
 }

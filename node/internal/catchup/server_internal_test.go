@@ -41,7 +41,7 @@ func TestSyncOmitsCertificatesOfIncompatibleRosters(t *testing.T) {
 	} {
 		k := newKeeper(t, test.then)
 		k.keep(t, certificate)
-		s := &server{policy: network.Policy, journal: k.journal}
+		s := &server{policy: network.Policy, journal: k.journal, keeper: k}
 		s.policy.Roster, s.policy.Quorum = test.now.Roster, test.now.Quorum
 		response, err := s.serveWant(t.Context(), "", want)
 		found := new(wire.Found)
@@ -70,7 +70,7 @@ func TestFoundEndsWithOneRoundOfAnotherInterval(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	response, err := (&server{policy: network.Policy, journal: k.journal}).serveWant(t.Context(), "", request)
+	response, err := (&server{policy: network.Policy, journal: k.journal, keeper: k}).serveWant(t.Context(), "", request)
 	if err != nil {
 		t.Fatal(err)
 	}
