@@ -145,7 +145,7 @@ func (h *History) describeSources(attempts []*attempt, only price.Pair) (list []
 	seen := map[price.Pair]bool{}
 	for _, a := range slices.Backward(attempts) {
 		for i, p := range a.fetched.pairs {
-			if (only == "" || p.pair == only) && !seen[p.pair] {
+			if (only == "" || p.pair == only) && !seen[p.pair] && !h.isSignedBeforeStart(attempts, p.pair) {
 				seen[p.pair] = true
 				quotes = append(quotes, a.fetched.quote(i))
 			}
@@ -153,10 +153,21 @@ func (h *History) describeSources(attempts []*attempt, only price.Pair) (list []
 	}
 	slices.Reverse(quotes)
 	for _, q := range WithLegs(quotes) {
-		list = append(list, SourcesOf(q, h.policy.MaxDeviation))
+		if !h.isSignedBeforeStart(attempts, q.Pair) {
+			list = append(list, SourcesOf(q, h.policy.MaxDeviation))
+		}
 	}
 	slices.SortFunc(list, func(a, b PairSources) int { return cmp.Compare(a.Pair, b.Pair) })
 	return list
+}
+
+// isSignedBeforeStart reports whether a round's price for a pair rests only on observations from before the node
+// started. Whatever the node has fetched since says nothing about that price, even if the certificate arrived later.
+func (h *History) isSignedBeforeStart(attempts []*attempt, pair price.Pair) bool {
+	a := firstCertified(attempts, pair)
+	started := h.started.Truncate(time.Millisecond) // like an observation's time
+	isSinceStart := func(o *consensus.Observation) bool { return !o.ObservedAt.Before(started) }
+	return a != nil && !slices.ContainsFunc(a.certificate(pair).Observations, isSinceStart)
 }
 
 // WithLegs returns the quotes, followed by the legs of their conversions that aren't among them.

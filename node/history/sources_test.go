@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -241,5 +242,34 @@ func TestFreezeDetectionHandlesLegsAndSteadySources(t *testing.T) {
 	}
 	if states := h.Sources(); states[0].Frozen != "" || !strings.Contains(states[3].Frozen, "stuck at 3000") {
 		t.Errorf("got %+v, want the fund not frozen and the converted source stuck at 3000", states)
+	}
+}
+
+// USDT-USD is signed before the node starts, and ETH-USD afterward. USDT-USD is also the leg of ETH-USD.
+func TestRoundShowsNoSourcesForAPairSignedBeforeTheStart(t *testing.T) {
+	t.Parallel()
+	const usdt = price.Pair("USDT-USD")
+	n := newNetwork(t, eth, usdt)
+	started := at(first, 10*time.Second)
+	signed := func(pair price.Pair, observed ...time.Time) *consensus.Certificate {
+		n.restart()
+		_, certificates := n.run(t, first, slices.Repeat([]map[price.Pair]string{{pair: "1"}}, len(n.nodes))...)
+		c := certificates[0]
+		for i := range c.Observations {
+			c.Observations[i].ObservedAt = observed[min(i, len(observed)-1)]
+		}
+		return c
+	}
+	before := started.Add(-5 * time.Second)
+	h := history.NewWithClock(n.policy, n.nodes[0], func() time.Time { return started })
+	h.Fetched(consensus.Attempt{Round: first}, []price.Quote{converted(t, "0.99"), quoteOf(t, usdt, "0.99")})
+	h.Certified([]*consensus.Certificate{signed(usdt, before), signed(eth, started, before)})
+
+	var got []price.Pair
+	for _, p := range h.Rounds(nil, history.Query{}, started)[0].Sources {
+		got = append(got, p.Pair)
+	}
+	if want := []price.Pair{eth}; !slices.Equal(got, want) {
+		t.Errorf("got sources for %v, want them for %v", got, want)
 	}
 }
