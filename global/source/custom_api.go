@@ -34,7 +34,10 @@ func (f *fetch) queryAPI(ctx context.Context, s *source, r request) ([]rules.Res
 	if failure != nil {
 		if errors.Is(failure, errStaleCopy) {
 			for _, l := range r.listings {
-				l.readAtAnyAge(s.custom, root, f.Now())
+				l.readAtAnyAge(s.custom, root, dateOf(response.header, f.Now()), f.Now())
+				if sent := sentAt(response.header, f.Now()); sent.Before(l.priceTime) { // max_age limits both times
+					l.priceTime = sent
+				}
 			}
 		}
 		return nil, failure
@@ -53,6 +56,11 @@ func dateOf(header http.Header, now time.Time) time.Time {
 	if modified, err := http.ParseTime(header.Get("Last-Modified")); err == nil {
 		return modified
 	}
+	return sentAt(header, now)
+}
+
+// sentAt returns when the origin server sent a response, which may have been in a cache since.
+func sentAt(header http.Header, now time.Time) time.Time {
 	at := now.Add(-parseSeconds(header.Get("Age")))
 	if date, err := http.ParseTime(header.Get("Date")); err == nil && date.Before(at) {
 		return date
@@ -68,7 +76,7 @@ func (f *fetch) readPrices(s *feeds.Source, r request, root any, date time.Time)
 		result, at := readPrice(s, document{root, &l.ticker}, date, f.Now())
 		results[i], l.atAnyAge = result, result
 		if isOld(result) {
-			l.readAtAnyAge(s, root, f.Now())
+			l.readAtAnyAge(s, root, date, f.Now())
 		}
 		switch {
 		case rules.HasPriceOrBook(results[i]):

@@ -12,71 +12,71 @@ import (
 	"github.com/gossip-price/gossip-price/global/source/internal/rules"
 )
 
-// FetchAtStartup is Fetch for the round in which a node starts. No later round reuses its responses, although a
-// source's rate limit still applies. Those of the pairs that are also in tested are fetched only to show that the node
-// can get a price, so they leave no objection behind either.
+// FetchAtStartup is Fetch for the round in which a node starts. The next round repeats its requests even if they have a
+// refresh, because nodes restart at different times and would otherwise reuse different prices. Its responses stand in
+// only while those requests fail. The pairs that are also in tested are fetched only to show that the node can get a
+// price, so they leave no objection behind.
 //
-// old lists the tested pairs that have no price only because a well-formed response is older than max_age.
+// old lists the tested pairs that have no price only because the response that the round was signed with has since
+// exceeded max_age.
 func (m *Market) FetchAtStartup(
 	ctx context.Context, pairs, tested []price.Pair, found func(price.Quote),
 ) (old []price.Pair, _ error) {
 	wanted := m.feedsOf(pairs)
-	var needed, onlyTested []*feed
+	isTested := func(fd *feed) bool { return slices.Contains(tested, fd.Pair) }
+	f := m.fetchFeeds(ctx, wanted, slices.DeleteFunc(slices.Clone(wanted), isTested))
+	nextRound := floor(f.planned, m.Interval).Add(m.Interval)
+	for l := range f.results {
+		l.reusable.retryBy(nextRound)
+	}
 	for _, fd := range wanted {
-		if slices.Contains(tested, fd.Pair) {
-			onlyTested = append(onlyTested, fd)
-		} else {
-			needed = append(needed, fd)
+		if isTested(fd) && f.isBetweenPublications(fd) {
+			old = append(old, fd.Pair)
 		}
 	}
-	f := m.fetchFeeds(ctx, wanted, needed)
-	m.startupRound = floor(f.planned, m.Interval)
-	return f.oldPairs(onlyTested), f.report(found)
-}
-
-// forgetStartup discards the responses of the startup round once it has ended. Nodes restart at different times, so
-// they would otherwise reuse different prices until the next refresh.
-func (m *Market) forgetStartup() {
-	if m.startupRound.IsZero() || m.startupRound.Equal(floor(m.Now(), m.Interval)) {
-		return
-	}
-	m.startupRound = time.Time{}
-	for _, s := range m.sources {
-		for _, l := range s.listings {
-			l.reusable = reusable{}
-		}
-	}
+	return old, f.report(found)
 }
 
 // readAtAnyAge notes what an old response would give a listing if there were no max_age.
-func (l *listing) readAtAnyAge(s *feeds.Source, root any, now time.Time) {
+func (l *listing) readAtAnyAge(s *feeds.Source, root any, date, now time.Time) {
 	lenient := *s
 	lenient.MaxAge = math.MaxInt64
-	l.atAnyAge, _ = readPrice(&lenient, document{root, &l.ticker}, now, now)
+	l.atAnyAge, l.priceTime = readPrice(&lenient, document{root, &l.ticker}, date, now)
 }
 
-// oldPairs returns the pairs that have neither a price nor a halt, but get a price if their old responses count.
-func (f *fetch) oldPairs(tested []*feed) (old []price.Pair) {
+// isBetweenPublications reports whether a feed has neither a price nor a halt, but gets a price from the old responses
+// that this round may have been signed with.
+func (f *fetch) isBetweenPublications(fd *feed) bool {
+	if q := f.quote(fd); !q.Price.IsZero() || errors.Is(q.Err, price.ErrHalted) {
+		return false
+	}
 	// The market may have moved since an old price, so only a gap of more than 100% counts as a disagreement.
 	lenient := &fetch{
 		Market:  &Market{Config: Config{Now: f.Now, MaxDeviation: 1_000_000}},
 		results: map[*listing]rules.Result{},
 	}
-	for l, result := range f.results {
-		if isOld(result) {
-			result = l.atAnyAge
+	usesOld := false
+	for r := range fd.allRoutes {
+		result, isKnown := f.results[r.listing]
+		if isOld(result) && f.mayHaveSigned(fd.Pair, r) {
+			result, usesOld = r.listing.atAnyAge, true
 		}
-		lenient.results[l] = result
-	}
-	hasOldResult := func(r route) bool { return isOld(f.results[r.listing]) }
-	for _, fd := range tested {
-		q := f.quote(fd)
-		isMissing := q.Price.IsZero() && !errors.Is(q.Err, price.ErrHalted)
-		if isMissing && slices.ContainsFunc(slices.Collect(fd.allRoutes), hasOldResult) && !lenient.quote(fd).Price.IsZero() {
-			old = append(old, fd.Pair)
+		if isKnown {
+			lenient.results[r.listing] = result
 		}
 	}
-	return old
+	return usesOld && !lenient.quote(fd).Price.IsZero()
+}
+
+// mayHaveSigned reports whether a pair may have been signed in this round with a route's latest response. That response
+// must have met max_age when the round began, and existed when the pair got its price. Any other old response may come
+// from a source whose delay always exceeds max_age.
+func (f *fetch) mayHaveSigned(pair price.Pair, r route) bool {
+	at := r.listing.priceTime
+	if r.source.custom == nil || floor(f.planned, f.Interval).Sub(at) > r.source.custom.MaxAge {
+		return false
+	}
+	return f.LastSigned == nil || at.Sub(f.LastSigned(pair)) <= f.ClockSkew
 }
 
 func isOld(r rules.Result) bool {

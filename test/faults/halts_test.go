@@ -47,7 +47,7 @@ func (m *markets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "down":
 		w.WriteHeader(http.StatusNotFound)
 	case "old":
-		w.Header().Set("Last-Modified", "Fri, 31 Dec 1999 00:00:00 GMT")
+		w.Header().Set("Last-Modified", "Sat, 01 Jan 2000 00:00:00 GMT") // the start of a simulation's first round
 		fmt.Fprint(w, `{"price": 7, "market": "open"}`)
 	default:
 		fmt.Fprintf(w, `{"price": 7, "market": %q}`, state)
