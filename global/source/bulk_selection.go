@@ -20,10 +20,9 @@ const (
 // that it has recently seen in a complete response.
 type selection struct{ before, item, after string }
 
-// selectPairs returns the query that selects a bulk request's pairs, or "" if it needs the complete response. A mock
-// or proxy at Config.URL may know only that.
+// selectPairs returns the query that selects a bulk request's pairs, or "" if it needs the complete response.
 func (f *fetch) selectPairs(s *source, r request) string {
-	if s.selection.item == "" || r.call != s.All || f.URL != "" {
+	if s.selection.item == "" || r.call != s.All || !f.server().knowsSelection() {
 		return ""
 	}
 	var items []string

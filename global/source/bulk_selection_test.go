@@ -79,3 +79,20 @@ func TestOneIncompleteResponseDoesNotDeselectAPair(t *testing.T) {
 		}
 	})
 }
+
+// Mocks and older Replays respond to a selection with 404.
+func TestServerAtPriceURLGetsNoSelection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		replay := newSources(t, somePairs(2)...)
+		for name, handler := range map[string]http.HandlerFunc{"a replay": replay.ServeHTTP, "a mock": live(replay)} {
+			w := newWithPriceURL(t, []string{"kraken"}, handler)
+			for range 3 {
+				_, err := w.round(t, 15*time.Second, somePairs(2)...)
+				if got, want := fmt.Sprint(w.requests), "[/0/public/Ticker?assetVersion=1]"; got != want || err != nil {
+					t.Errorf("%s got the requests %s (error: %v), want %s", name, got, err, want)
+				}
+			}
+		}
+	})
+}
