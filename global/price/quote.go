@@ -30,7 +30,8 @@ type Quote struct {
 // indicate a failure of the source.
 var ErrNotAsked = errors.New("not queried: too many pairs for one attempt")
 
-// ErrNoSuchPair is a SourcePrice's error when the source does not list the pair.
+// ErrNoSuchPair is a SourcePrice's error when the source does not list the pair. It is wrapped if the source is
+// never queried for the pair, such as for a quote currency that is neither a usual one nor named.
 var ErrNoSuchPair = errors.New("pair not listed")
 
 // ErrHalted is wrapped by a SourcePrice's error when the source reports a halt, such as a closed market. It does

@@ -23,7 +23,7 @@ import (
 type Exchange struct {
 	Name    string            // the name used in GP_SOURCES
 	Address string            // base URL
-	Quotes  string            // supported quote currencies, separated by spaces; empty means any
+	Quotes  string            // usual quote currencies, separated by spaces; empty means any
 	Names   map[string]string // the exchange's own names for symbols, where they differ
 	Unknown string            // regular expression that matches the JSON response for an unlisted pair
 	One     Call              // the call for a single pair
@@ -288,10 +288,11 @@ func Names() []string {
 	return names
 }
 
-// trades reports whether the exchange supports the pair's quote currency.
-func (e *Exchange) trades(pair price.Pair) bool {
-	return e.Quotes == "" || slices.Contains(strings.Fields(e.Quotes), pair.Quote())
-}
+// quotes returns the quote currencies that the exchange is queried for, unless the user names another.
+func (e *Exchange) quotes() []string { return strings.Fields(e.Quotes) }
+
+// trades reports whether the pair's quote currency is one of the exchange's usual ones.
+func (e *Exchange) trades(pair price.Pair) bool { return feeds.Ref{}.Allows(pair, e.quotes()) }
 
 // isMinorCurrency reports whether a symbol is the ISO code of a currency that order books don't list as a base.
 // If they list the symbol, it is a coin.

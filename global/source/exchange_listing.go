@@ -52,9 +52,9 @@ func (e *Exchange) formatsOf(call Call) []Call {
 
 // readMarkets returns a result for each listing. It fails unless the response has a well-formed market, which need not
 // be a requested one.
-func readMarkets(m *matcher, listings []*listing, now time.Time, limit time.Duration) (results []rules.Result, ok bool) {
+func readMarkets(m *matcher, listings []*listing, now time.Time, limit time.Duration) (_ []rules.Result, ok bool) {
 	list := sync.OnceValue(func() marketList { return listIn(m.pattern, m.response, &listings[0].ticker) })
-	results = make([]rules.Result, len(listings))
+	results := make([]rules.Result, len(listings))
 	for i, l := range listings {
 		if found, isComplete := m.find(&l.ticker); isComplete {
 			results[i], ok = found.result(now, limit), true

@@ -3,7 +3,6 @@ package source
 import (
 	"time"
 
-	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source/internal/rules"
 )
 
@@ -40,12 +39,13 @@ func (f *fetch) newQuote(fd *feed) *rules.Quote {
 // inputOf returns a route's result. A source that hasn't responded yet counts as down.
 func (f *fetch) inputOf(r route) rules.Input {
 	result, known := f.results[r.listing]
-	if !r.listing.isTraded {
-		result.Err = price.ErrNoSuchPair
+	if r.notQueried != nil {
+		result.Err = r.notQueried
 	} else if !known {
 		result.Err = errTimeout
 	}
 	result.Source = r.source.Name
+	result.IsOptional = !r.source.trades(r.listing.pair)
 	in := rules.Input{
 		Result:    result,
 		Market:    r.listing.pair,

@@ -17,6 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // TestAdviceMatchesCause checks that a result carries the advice for its own cause, and not for the check's
@@ -181,5 +182,23 @@ func TestNodeWithoutPeersNamesTheExternalAddress(t *testing.T) {
 	s.Peers = 0
 	if c := health.Judge("peers", s); !strings.Contains(c.Remedy, "GP_EXTERNALADDR") {
 		t.Errorf("got the remedy %q, want it to name GP_EXTERNALADDR", c.Remedy)
+	}
+}
+
+// notQueriedError is the error of a source that is never queried for a pair.
+type notQueriedError struct{}
+
+func (notQueriedError) Error() string  { return "not queried for USD markets" }
+func (notQueriedError) Unwrap() error  { return price.ErrNoSuchPair }
+func (notQueriedError) Remedy() string { return "Write kraken:USD." }
+
+func TestSourceThatIsNotQueriedGetsBothRemedies(t *testing.T) {
+	t.Parallel()
+	s := healthySnapshot()
+	quote := price.Quote{Pair: s.Policy.Pairs[0], Sources: []price.SourcePrice{{Source: "kraken", Err: notQueriedError{}}}}
+	s.Source = health.SourceOf(&s.Policy, s.Now, s.Policy.Pairs, []price.Quote{quote}, nil)
+	c := health.Judge("price", s)
+	if want := "not queried…kraken:USD…sources that list"; !message.Mentions(c.Detail+" "+c.Remedy, want) {
+		t.Errorf("got %+v, want it to mention %q", c, want)
 	}
 }

@@ -176,12 +176,15 @@ type remediable interface {
 // newQuoteError explains why q, one of the quotes of a fetch, has no price.
 func newQuoteError(q *price.Quote, quotes []price.Quote, maxDeviation uint64) error {
 	responses := history.SourcesOf(*q, maxDeviation)
-	var failed, unlisted, remedies []string
+	var failed, remedies []string
 	var noLeg price.Pair
-	skipped := false
+	var skipped, unlisted bool
 	for _, source := range q.Sources {
 		if errors.Is(source.Err, price.ErrNotAsked) && !errors.Is(source.Err, price.ErrHalted) {
 			source.Err = cmp.Or(outageOf(source.Source, quotes), source.Err) // fewer pairs won't help a source that is down
+		}
+		if errors.Is(source.Err, price.ErrNoSuchPair) { // it may have advice of its own as well
+			unlisted = true
 		}
 		advice, hasAdvice := errors.AsType[remediable](source.Err)
 		switch {
@@ -191,7 +194,6 @@ func newQuoteError(q *price.Quote, quotes []price.Quote, maxDeviation uint64) er
 				remedies = append(remedies, advice.Remedy())
 			}
 		case errors.Is(source.Err, price.ErrNoSuchPair):
-			unlisted = append(unlisted, source.Source)
 		case errors.Is(source.Err, price.ErrNotAsked):
 			skipped = true
 		case source.Conversion != nil && !source.Conversion.Price.IsZero():
@@ -204,7 +206,7 @@ func newQuoteError(q *price.Quote, quotes []price.Quote, maxDeviation uint64) er
 		remedies = append(remedies,
 			checkAccess(Named(failed, ", ")))
 	}
-	if len(unlisted) > 0 {
+	if unlisted {
 		remedies = append(remedies, unlistedRemedy(q.Pair))
 	}
 	if noLeg != "" {

@@ -164,7 +164,7 @@ func sourceTerms() string {
 
 // sources returns the table of exchanges, with a working example request for ETH.
 func sources() string {
-	list := newTable("Source", "Quote currencies", "Example request", "Batch request")
+	list := newTable("Source", "Usual quote currencies", "Example request", "Batch request")
 	for _, e := range source.Exchanges() {
 		quotes := strings.Fields(e.Quotes)
 		if len(quotes) == 0 {

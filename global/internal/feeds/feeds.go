@@ -57,6 +57,8 @@ func (b Bounds) Check(p price.Price) error {
 type Ref struct {
 	Name string // an exchange or a custom source
 	Via  string // the currency that the source quotes in, if its price must be converted
+	// Named is the currency that the user wrote after the name. Unlike Via, it is kept if it needs no conversion.
+	Named string
 	// Base and Quote override the source's symbols for the market, unless they are empty.
 	Base, Quote string
 }
@@ -79,7 +81,7 @@ func ParseRef(text string) (Ref, error) {
 	if err != nil {
 		return Ref{}, errWantRef
 	}
-	return Ref{Name: name, Via: pair.Quote()}, nil
+	return Ref{Name: name, Via: pair.Quote(), Named: pair.Quote()}, nil
 }
 
 // String returns the form that ParseRef accepts.
@@ -91,6 +93,12 @@ func (r Ref) Market(pair price.Pair) price.Pair {
 		return pair
 	}
 	return price.Pair(pair.Base() + "-" + r.Via)
+}
+
+// Allows reports whether an exchange is queried for a market, given its usual quote currencies, of which none means
+// any. Another currency must be named.
+func (r Ref) Allows(market price.Pair, usual []string) bool {
+	return len(usual) == 0 || slices.Contains(usual, market.Quote()) || r.Named == market.Quote()
 }
 
 // Defaults returns the feed for pairs that have no entry, from GP_SOURCES, GP_PRICERULE and

@@ -215,8 +215,9 @@ func (p *parser) checkMarket(ref Ref, pair price.Pair) error {
 		return nil
 	case ref.Via == pair.Base():
 		return fmt.Errorf("%s would price %s in itself: remove :%s", ref, ref.Via, ref.Via)
-	case len(quotes) > 0 && !slices.Contains(quotes, quote):
-		return fmt.Errorf("%s has no %s markets: write %[1]s:%[3]s to convert its price", ref.Name, quote, quotes[0])
+	case !ref.Allows(ref.Market(pair), quotes):
+		return fmt.Errorf("%s isn't queried for %s markets: write %[1]s:%[3]s to convert its price, or %[1]s:%[2]s if it "+
+			"lists %[4]s", ref.Name, quote, quotes[0], pair)
 	case custom == nil || custom.Pair == "" || custom.Pair == ref.Market(pair):
 		return nil
 	case custom.Pair.Base() == pair.Base():

@@ -28,7 +28,7 @@ func (pr *Pricer) isClosed(results []Result, ppm uint64) bool {
 	fixed := slices.Clone(results)
 	for i, r := range results {
 		looksClosed := IsHalted(r) || errors.Is(r.Err, ErrStale)
-		if !looksClosed && !IsUnlisted(r) {
+		if !looksClosed && !isAbsent(r) {
 			fixed[i] = Priced(one)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 func (r rule) independent(results []Result, ppm uint64) []Result {
 	for _, leg := range doubtfulLegs(results, ppm) {
 		usesLeg := func(s Result) bool { return legOf(s) == leg }
-		group := filter(results, func(s Result) bool { return usesLeg(s) && !IsUnlisted(s) })
+		group := filter(results, func(s Result) bool { return usesLeg(s) && !isAbsent(s) })
 		median := agreementOf(group, 0).median
 		kept := slices.IndexFunc(group, func(s Result) bool { return s.Price == median })
 		if r != medianRule && usesLeg(results[0]) {
@@ -33,7 +33,7 @@ func (r rule) independent(results []Result, ppm uint64) []Result {
 func doubtfulLegs(results []Result, ppm uint64) (legs []*price.Quote) {
 	for _, result := range results {
 		leg := legOf(result)
-		isInUse := leg != nil && !leg.Price.IsZero() && !IsUnlisted(result)
+		isInUse := leg != nil && !leg.Price.IsZero() && !isAbsent(result)
 		if !isInUse || slices.Contains(legs, leg) {
 			continue
 		}

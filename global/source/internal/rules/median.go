@@ -30,7 +30,7 @@ func countVoters(results []Result, all agreement) (voters int) {
 		isExcused := all.isUnanimous() && errors.Is(result.Err, price.ErrNotAsked)
 		// A leg is most likely to be lost in a depeg, when the direct sources' price matters most.
 		hasNoLeg := result.Conversion != nil && result.Conversion.Leg.Price.IsZero()
-		abstains := isExcused || hasNoLeg || IsUnlisted(result) || errors.Is(result.Err, errOutdated)
+		abstains := isExcused || hasNoLeg || isAbsent(result) || errors.Is(result.Err, errOutdated)
 		if !abstains {
 			voters++
 		}

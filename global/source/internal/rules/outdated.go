@@ -60,7 +60,7 @@ func (pr *Pricer) checksLoneSource(reused Result, inputs []Input, results []Resu
 	}
 	unmetered := 0
 	for i := range inputs {
-		if !inputs[i].Metered && !IsUnlisted(results[i]) {
+		if !inputs[i].Metered && !isAbsent(results[i]) {
 			unmetered++
 		}
 	}
