@@ -190,6 +190,19 @@ func (f *File) ExchangeMarkets(pairs []price.Pair, sources []string) []price.Pai
 	return markets
 }
 
+// Queries reports whether an exchange gets any request in order to price the pairs, given its usual quote currencies
+// and GP_SOURCES.
+func (f *File) Queries(exchange string, usual []string, pairs []price.Pair, sources []string) bool {
+	for _, feed := range f.Needed(pairs, Defaults(sources, "", 0)) {
+		for _, ref := range feed.Sources {
+			if ref.Name == exchange && ref.Via != feed.Pair.Base() && ref.Allows(ref.Market(feed.Pair), usual) {
+				return f.Source(exchange) == nil
+			}
+		}
+	}
+	return false
+}
+
 // Names returns the names of the given sources, followed by the other sources that the file's pairs use.
 func (f *File) Names(sources []string) []string {
 	refs := Defaults(sources, "", 0).Sources

@@ -30,6 +30,7 @@ func Node(ctx context.Context, env *cli.Env) error {
 	}
 	log := env.Logger(cfg.LogLevel, cfg.LogFormat)
 	gossip.RouteLogs(log.Handler())
+	warnOfShortRounds(log, &cfg)
 	return node.Serve(ctx, cfg, node.Parts{Log: log, Now: time.Now}, env.Version)
 }
 
