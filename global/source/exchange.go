@@ -68,16 +68,20 @@ const (
 	allQuotes    = "USD EUR GBP " + cryptoQuotes
 )
 
+// coinbaseNames returns the symbols that Coinbase uses for both its rates and its order books. Its MNT and RON are
+// national currencies, and JUP and LIT are other coins.
+func coinbaseNames() map[string]string {
+	return map[string]string{"MNT": "MANTLE", "RON": "RONIN", "JUP": "JUPITER", "LIT": "LIGHTER", "CELO": "CGLD"}
+}
+
 // Exchanges returns the table of sources.
 func Exchanges() []Exchange { //nolint:funlen // a table
 	return []Exchange{
 		{ // returns exchange rates that Coinbase derives, not order book prices
 			// Like cryptocom, it reportedly treats USDC as USD, so expect both to be outvoted if USDC loses its peg.
-			Name:    "coinbase",
-			Address: "https://api.coinbase.com",
-			Names: map[string]string{ // its MNT and RON are national currencies, and JUP and LIT are other coins
-				"MNT": "MANTLE", "RON": "RONIN", "JUP": "JUPITER", "LIT": "LIGHTER", "CELO": "CGLD",
-			},
+			Name:             "coinbase",
+			Address:          "https://api.coinbase.com",
+			Names:            coinbaseNames(),
 			hasAllCurrencies: true,
 			Unknown:          "invalid",
 			One: Call{
@@ -93,7 +97,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Name:       "coinbase-exchange",
 			Address:    "https://api.exchange.coinbase.com",
 			Quotes:     allQuotes,
-			Names:      map[string]string{"CELO": "CGLD"},
+			Names:      coinbaseNames(),
 			Unknown:    "NotFound",
 			Limit:      Limit{Requests: 10, Per: time.Second},
 			Commercial: "reportedly requires written consent (Market Data Terms of Use)",
@@ -107,7 +111,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Address:    "https://api.kraken.com",
 			Quotes:     allQuotes,
 			Names:      map[string]string{"BTC": "XBT", "DOGE": "XDG"},
-			renamed:    map[string]string{"LUNA": "LUNA2", "LUNC": "LUNA"},
+			renamed:    map[string]string{"LUNA": "LUNA2", "LUNC": "LUNA", "USTC": "UST"},
 			Unknown:    "EQuery:Unknown",
 			Limit:      Limit{Requests: 1, Per: time.Second},
 			Commercial: "requires permission (marketdata@kraken.com)",
@@ -156,7 +160,8 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Names: map[string]string{
 				"USDT": "UST", "USDC": "UDC", "ALGO": "ALG", "ATOM": "ATO", "BCH": "BCHN", "DASH": "DSH",
 				"IOTA": "IOT", "MANA": "MNA", "QTUM": "QTM", "TUSD": "TSD", "WBTC": "WBT",
-				"UST": "-", "WBT": "-", // these would return Tether and wrapped bitcoin
+				"LUNA": "LUNA2", "LUNC": "LUNA", "USTC": "TERRAUST", "AMPL": "AMP",
+				"UST": "-", "WBT": "-", "AMP": "-", // these would return Tether, wrapped bitcoin and Ampleforth
 			},
 			Unknown: "10020",
 			Limit:   Limit{Requests: 30, Per: time.Minute},

@@ -246,7 +246,12 @@ func TestFetchUsesEachExchangesOwnSymbols(t *testing.T) {
 		"coinbase LIT-USD": "/v2/exchange-rates?currency=LIGHTER", "coinbase RON-USD": "/v2/exchange-rates?currency=RONIN",
 		"kraken LUNA-USD": "/0/public/Ticker?pair=LUNA2USD", "kraken LUNC-USD": "/0/public/Ticker?pair=LUNAUSD",
 		"bitfinex WBTC-USD": "/v2/ticker/tWBTUSD", "bitfinex WBT-USD": "/v2/ticker/t-USD", "bitfinex ATOM-USD": "/v2/ticker/tATOUSD",
-		"binance ETH-USD": "", "okx ETH-EUR": "", "kraken ETH-TRY": "", // the exchange has no such market
+		"coinbase-exchange JUP-USD": "/products/JUPITER-USD/ticker", "coinbase-exchange MNT-USD": "/products/MANTLE-USD/ticker",
+		"coinbase-exchange LIT-USD": "/products/LIGHTER-USD/ticker", "coinbase-exchange RON-USD": "/products/RONIN-USD/ticker",
+		"bitfinex LUNA-USD": "/v2/ticker/tLUNA2:USD", "bitfinex LUNC-USD": "/v2/ticker/tLUNA:USD",
+		"bitfinex AMPL-USD": "/v2/ticker/tAMPUSD", "bitfinex AMP-USD": "/v2/ticker/t-USD",
+		"kraken USTC-USD": "/0/public/Ticker?pair=USTUSD", "bitfinex USTC-USD": "/v2/ticker/tTERRAUST:USD",
+		"binance ETH-USD": "", "okx ETH-EUR": "", "kraken ETH-TRY": "", // the quote currency isn't a usual one
 	} {
 		t.Run(request, func(t *testing.T) {
 			t.Parallel()
