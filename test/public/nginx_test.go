@@ -92,6 +92,12 @@ func testRoutes(t *testing.T, s *site) {
 			t.Errorf("%s: want 200 without the node's address, got %d %.200s", path, r.status, r.body)
 		}
 	}
+	if r := c.get("/v1/prices?pending=1"); r.status != http.StatusOK || r.header.Get("Cache-Control") != "no-store" {
+		t.Errorf("pending prices: got %d %v, want 200 and no caching", r.status, r.header)
+	}
+	if r := c.get("/v1/prices?pending=maybe"); !strings.Contains(r.body, "invalid pending") {
+		t.Errorf("invalid parameter: got %d %.200s, want the node's error", r.status, r.body)
+	}
 	for _, path := range private {
 		if r := c.get(path); r.status != http.StatusNotFound || !strings.Contains(r.body, notPublic) {
 			t.Errorf("%s: got %d %.200s, want nginx's 404", path, r.status, r.body)
@@ -124,7 +130,7 @@ func testMethods(t *testing.T, s *site) {
 	c := s.newClient(t)
 	for method, want := range map[string]int{
 		http.MethodHead:    http.StatusOK,
-		http.MethodOptions: http.StatusMethodNotAllowed, // from the node, because a devnet doesn't enable CORS
+		http.MethodOptions: http.StatusNoContent,
 		http.MethodPost:    http.StatusForbidden,
 		http.MethodPut:     http.StatusForbidden,
 		http.MethodDelete:  http.StatusForbidden,

@@ -27,8 +27,8 @@ import (
 // timeout bounds every request and command.
 const timeout = time.Minute
 
-// mainConfig stands in for nginx.conf. It allows old TLS versions and has a short read timeout, so that the
-// tests fail unless the shipped file overrides both.
+// mainConfig stands in for nginx.conf. It allows old TLS versions, has a short read timeout and intercepts errors, so
+// that the tests fail unless the shipped file overrides all three.
 const mainConfig = `
 daemon off;
 master_process off;
@@ -46,6 +46,7 @@ http {
     ssl_protocols TLSv1 TLSv1.1 TLSv1.2 TLSv1.3;
     ssl_ciphers DEFAULT:@SECLEVEL=0;
     proxy_read_timeout 5s;
+    proxy_intercept_errors on;
     include gossip-price.conf;
 }
 `
