@@ -71,7 +71,7 @@ func TestRoundIsJudgedByItsOwnMembers(t *testing.T) {
 	t.Parallel()
 	members, change := addresses(7), (round + 300).Start().Format(time.RFC3339)
 	var text strings.Builder
-	fmt.Fprintf(&text, "quorum=5 from=%s\n", change)
+	fmt.Fprintf(&text, "quorum=3\nquorum=5 from=%s\n", change)
 	for i, member := range members {
 		if i < 3 {
 			fmt.Fprintln(&text, member, "from="+change)
