@@ -7,6 +7,7 @@ const PAGE_ROWS = 100
 const MAX_PAGE_LENGTH = 1024 * 1024
 const MAX_BUSY_MS = 50
 const MAX_EMPTY_PAGES = 100 // consecutive ones; otherwise a faulty node could page forever
+const REPROBE_MS = 10 * 60_000 // how long to remember that a server can't list pending prices
 
 /** Formats Unix milliseconds for a query. Rounds start on whole seconds, so rounding loses nothing. */
 const formatTime = (ms: number, round: (seconds: number) => number): string =>
@@ -25,29 +26,62 @@ export function checkAt(checker: RowChecker, row: unknown, pair: string, time: n
   return price
 }
 
-/** Yields the pending prices and then the stored ones. In that order, a price that gets stored meanwhile isn't lost. */
+/** Rounds start on whole seconds, so a shorter range may have none. */
+const hasRounds = (from: number, to: number): boolean => Math.ceil(from / 1000) < Math.ceil(to / 1000)
+
+/** Yields a pair's pending and stored prices, newest first. */
 export async function* pricesBetween(
-  node: Endpoint, checker: RowChecker, pair: string, [from, to]: [number, number], signal?: AbortSignal,
+  node: Endpoint, checker: RowChecker, pair: string, range: [number, number], signal?: AbortSignal,
 ): AsyncGenerator<VerifiedPrice, void> {
-  let until = to
   let found = false
-  const hasRoundsLeft = (): boolean => Math.ceil(from / 1000) < Math.ceil(until / 1000)
-  while (hasRoundsLeft()) {
-    const price = await pendingAt(node, checker, pair, until - 1, signal)
-    if (!price || price.roundTime.getTime() < from) break
-    until = price.roundTime.getTime()
+  for await (const price of listOrWalk(node, checker, pair, range, signal)) {
     found = true
     yield price
-  }
-  if (hasRoundsLeft()) {
-    for await (const price of storedBetween(node, checker, pair, [from, until], signal)) {
-      found = true
-      yield price
-    }
   }
   if (!found && await isUnknown(node, pair, signal)) {
     throw new GossipPriceError('http', `${node.url.href} has no pair ${pair}: choose one that /v1/pairs lists`, 404)
   }
+}
+
+/** When to send `pending=1` again to a server that has rejected it, by the monotonic clock. */
+const reprobeAt = new WeakMap<Endpoint, number>()
+
+/**
+ * Lists a range with `pending=1`, and walks the rest if a page fails. A load balancer may send any page to an older
+ * server, and a walk still finds pending prices during a database outage.
+ */
+async function* listOrWalk(
+  node: Endpoint, checker: RowChecker, pair: string, [from, to]: [number, number], signal?: AbortSignal,
+): AsyncGenerator<VerifiedPrice, void> {
+  let until = to
+  if (hasRounds(from, to) && performance.now() >= (reprobeAt.get(node) ?? 0)) {
+    try {
+      for await (const price of list(node, checker, pair, [from, to], '&pending=1', signal)) {
+        until = price.roundTime.getTime()
+        yield price
+      }
+      return
+    } catch (error) {
+      // A walk would skip a round that came out of order, and make throttling worse.
+      if (!(error instanceof GossipPriceError) || error.code === 'mismatch' || error.status === 429) throw error
+      if (error.status === 400) reprobeAt.set(node, performance.now() + REPROBE_MS)
+    }
+  }
+  yield* walk(node, checker, pair, [from, until], signal)
+}
+
+/** Requests each pending price and then lists the stored ones. In that order, one that gets stored meanwhile isn't lost. */
+async function* walk(
+  node: Endpoint, checker: RowChecker, pair: string, [from, to]: [number, number], signal?: AbortSignal,
+): AsyncGenerator<VerifiedPrice, void> {
+  let until = to
+  while (hasRounds(from, until)) {
+    const price = await pendingAt(node, checker, pair, until - 1, signal)
+    if (!price || price.roundTime.getTime() < from) break
+    until = price.roundTime.getTime()
+    yield price
+  }
+  if (hasRounds(from, until)) yield* list(node, checker, pair, [from, until], '', signal)
 }
 
 /** Returns the price at a time, if it or an older one is pending. A node stores a backlog newest first. */
@@ -79,14 +113,15 @@ async function isUnknown(node: Endpoint, pair: string, signal?: AbortSignal): Pr
   }
 }
 
-async function* storedBetween(
-  node: Endpoint, checker: RowChecker, pair: string, [from, to]: [number, number], signal?: AbortSignal,
+/** Yields the prices that /v1/prices lists. `query` is appended to each request. */
+async function* list(
+  node: Endpoint, checker: RowChecker, pair: string, [from, to]: [number, number], query: string, signal?: AbortSignal,
 ): AsyncGenerator<VerifiedPrice, void> {
   const path = `v1/prices?pair=${pair}&since=${formatTime(from, Math.ceil)}&until=${formatTime(to, Math.ceil)}&limit=${PAGE_ROWS}`
   let cursor = ''
   let previous = Infinity
   for (let emptyPages = 0; emptyPages < MAX_EMPTY_PAGES; emptyPages++) {
-    const { prices, next, junk } = await getJSON(node, path + cursor, signal, MAX_PAGE_LENGTH)
+    const { prices, next, junk } = await getJSON(node, path + query + cursor, signal, MAX_PAGE_LENGTH)
     if (!Array.isArray(prices)) malformed('the response has no list of prices')
     if (junk) fail('malformed', "the node can't read some rows in this range: try another node")
     let busySince = performance.now()

@@ -12,6 +12,8 @@ const stored = (n, next, fields) => ({ proof: rounds[n], round_time: time(n), ne
 const pending = (n, next = n + 1) => stored(n, next, { stored: false })
 const page = (...list) => [{ prices: list.map((n) => rounds[n]), next: null }]
 
+const LIST = `${until(4)}&pending=1`
+const firstPage = [{ prices: [{ ...rounds[3], stored: false }], next: 'a' }]
 const ROUNDS = 'rounds?id=0000000000000000'
 const unlisted = { [until(4)]: page(), [ANY_PRICE]: page(), pairs: [{ pairs: [{ pair: 'BTC-USD' }] }], [ROUNDS]: [{ rounds: [] }] }
 
@@ -36,6 +38,17 @@ export const atCases = [
 
 /** Each case requests the range from 0.5 to 3.5, and expects its prices or an error code. */
 export const rangeCases = [
+  ['listed with pending prices', '3.5,2.5,1.5', { [LIST]: firstPage, [`${LIST}&cursor=a`]: page(2, 1) }],
+  ['older server', '3.5,1.5', { [LIST]: [400], [at(3)]: [pending(3)], [until(3)]: page(1) }],
+  ['second page from an older server', '3.5,2.5,1.5', {
+    [LIST]: firstPage, [`${LIST}&cursor=a`]: [400], [at(2)]: [pending(2)], [until(2)]: page(1),
+  }],
+  ['pending during a database outage', '3.5,1.5', { [LIST]: [503], [at(3)]: [pending(3)], [at(2)]: [pending(1)] }],
+  ['stored during a database outage', 'http', { [LIST]: [503], [at(3)]: [pending(3)], [at(2)]: [503] }],
+  ['throttled', 'http', { [LIST]: [429], [until(4)]: page(3, 1) }],
+  ['listed out of order', 'mismatch', { [LIST]: page(1, 2) }],
+  ['invalid listed row', 'malformed', { [LIST]: [{ prices: [{}], next: null }], [until(4)]: [{ prices: [{}], next: null }] }],
+  // The remaining servers don't list pending prices.
   ['all stored', '3.5,1.5', { [at(3)]: [stored(3, 4)], [until(4)]: page(3, 1) }],
   ['some pending', '3.5,2.5,1.5', { [at(3)]: [pending(3)], [at(2)]: [pending(2)], [at(1)]: [stored(1, 2)], [until(2)]: page(1) }],
   ['pending behind a stored price', '3.5,2.5,1.5', {

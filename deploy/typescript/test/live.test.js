@@ -61,6 +61,8 @@ for (const variable of ['TEST_URL', 'TEST_MIRROR_URL', 'TEST_RELEASE_URL']) {
 
     const always = { from: new Date(0), to: new Date('9998-01-01') }
     const prices = await collect(client.range('ETH-USD', always))
+    const walked = mock.calls.some(({ arguments: [url] }) => url.searchParams.has('at'))
+    assert.equal(walked, variable === 'TEST_RELEASE_URL')
     const [newer, older] = prices
     if (variable !== 'TEST_RELEASE_URL') assert.ok(newer.roundTime >= got['ETH-USD'][1].roundTime, 'a streamed price is missing')
     assert.equal((await client.at('ETH-USD', new Date(prices.at(-1).roundTime.getTime() + 1000), options)).final, variable !== 'TEST_RELEASE_URL')

@@ -51,6 +51,16 @@ for (const { name, routes, want } of rangeCases) {
   })
 }
 
+test('range lists pending prices in one request, and remembers a rejection for a while', limit, async (t) => {
+  const page = json({ prices: [rounds[3]], next: null })
+  const { client, requests } = await mockNode(t, { [`${RANGE}&pending=1`]: [json({}, 503), json({}, 400), page], [RANGE]: [page] })
+  const countRequests = () => range(client).then(() => requests.splice(0).length)
+  assert.deepEqual([await countRequests(), await countRequests(), await countRequests()], [3, 3, 2])
+  const later = performance.now() + 3_600_000
+  t.mock.method(performance, 'now', () => later)
+  assert.deepEqual([await countRequests(), await countRequests()], [1, 1])
+})
+
 test('range follows the cursor through large and empty pages', limit, async (t) => {
   const { client } = await mockNode(t, {
     [RANGE]: [json({ prices: Array(100).fill(rounds[3]), next: 'a&b' })],

@@ -63,6 +63,7 @@ MAX_LIST_BYTES = 7500  # of the pairs in a URL; nodes and nginx accept 8 KiB
 PAGE_ROWS = 100
 MAX_PAGE_BYTES = 1024 * 1024
 MAX_EMPTY_PAGES = 100  # consecutive ones; otherwise a faulty node could page forever
+REPROBE_TIME = 600.0  # how long to remember that a server can't list pending prices
 SIGNING_TIME = 3.0  # how long a healthy network may take to sign a round
 SIGNING_RETRY = 0.5
 POLL_INTERVAL = 0.25  # how often a stream checks whether a price has expired, or it was closed
@@ -235,6 +236,7 @@ class Client:
         _require(0 < timeout < 1e6, "set timeout to a positive number below 1,000,000")
         self._node = _Endpoint(url.rstrip("/"), timeout, _parse_headers({} if headers is None else headers), _find_proxy(url))
         self._verifier = verifier
+        self._reprobe_at = -math.inf  # when to send pending=1 again to a server that has rejected it
 
     def latest(self, pair: str, *, max_age: float) -> VerifiedPrice:
         """Fetch a pair's latest price."""
@@ -269,18 +271,10 @@ class Client:
         _check_request(pair, math.inf)
         start, end = _to_utc("start", start), _to_utc("end", end)
         _require(start <= end, f"the range from {start} to {end} is reversed: swap them")
-        start, end, found = _round_up(start), _round_up(end), False
-        # The pending prices come first, so that one that gets stored meanwhile isn't lost.
-        while start < end:
-            price = _Lookup(self._node, self._verifier, pair, end - timedelta(seconds=1)).pending()
-            if price is None or price.round_time < start:
-                break
-            end, found = price.round_time, True
+        found = False
+        for price in self._list_or_walk(pair, _round_up(start), _round_up(end)):
+            found = True
             yield price
-        if start < end:
-            for price in self._stored(pair, start, end):
-                found = True
-                yield price
         if not found and self._is_unknown(pair):
             raise GossipPriceError("http", f"{self._node.url} has no pair {pair}: choose one that /v1/pairs lists", 404)
 
@@ -297,10 +291,40 @@ class Client:
         except GossipPriceError:
             return False
 
-    def _stored(self, pair: str, start: datetime, end: datetime) -> Iterator[VerifiedPrice]:
+    def _list_or_walk(self, pair: str, start: datetime, end: datetime) -> Iterator[VerifiedPrice]:
+        """List a range with pending=1, and walk the rest if a page fails.
+
+        A load balancer may send any page to an older server, and a walk still finds pending prices during a database outage.
+        """
+        if start < end and time.monotonic() >= self._reprobe_at:
+            try:
+                for price in self._list(pair, start, end, "&pending=1"):
+                    end = price.round_time
+                    yield price
+                return
+            except GossipPriceError as error:
+                # A walk would skip a round that came out of order, and make throttling worse.
+                if error.code == "mismatch" or error.status == 429:
+                    raise
+                if error.status == 400:
+                    self._reprobe_at = time.monotonic() + REPROBE_TIME
+        yield from self._walk(pair, start, end)
+
+    def _walk(self, pair: str, start: datetime, end: datetime) -> Iterator[VerifiedPrice]:
+        """Request each pending price and then list the stored ones. In that order, one that gets stored meanwhile isn't lost."""
+        while start < end:
+            price = _Lookup(self._node, self._verifier, pair, end - timedelta(seconds=1)).pending()
+            if price is None or price.round_time < start:
+                break
+            end = price.round_time
+            yield price
+        if start < end:
+            yield from self._list(pair, start, end)
+
+    def _list(self, pair: str, start: datetime, end: datetime, query: str = "") -> Iterator[VerifiedPrice]:
         path = f"/v1/prices?pair={pair}&since={_format_time(start)}&until={_format_time(end)}&limit={PAGE_ROWS}"
         previous, empty_pages = FOREVER, 0
-        for rows in self._pages(path):
+        for rows in self._pages(path + query):
             empty_pages += 1
             for row in rows:
                 price = self._verifier.verify(row, pair, max_age=math.inf)

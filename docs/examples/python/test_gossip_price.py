@@ -427,9 +427,10 @@ def page(rows, cursor=None, **fields):
 
 
 class RequestTest(MockNodeTest):
+    RANGE = "prices?pair=ETH-USD&since=2027-01-15T08:00:01Z&until=2027-01-15T08:00:04Z&limit=100"
+
     def read_range(self, pages):
-        path = "prices?pair=ETH-USD&since=2027-01-15T08:00:01Z&until=2027-01-15T08:00:04Z&limit=100"
-        client, _ = self.serve(others={path + cursor: replies for cursor, replies in pages.items()})
+        client, _ = self.serve(others={self.RANGE + cursor: replies for cursor, replies in pages.items()})
         return [str(price.price) for price in client.range("ETH-USD", second(0.5), second(3.5))]
 
     def test_at_checks_the_round_and_its_age_against_the_requested_time(self):
@@ -474,6 +475,19 @@ class RequestTest(MockNodeTest):
                 except GossipPriceError as error:
                     got = error.code
                 self.assertEqual(got, case["want"])
+
+    def test_range_lists_pending_prices_in_one_request_and_remembers_a_rejection_for_a_while(self) -> None:
+        def count_requests() -> int:
+            self.requests.clear()
+            list(client.range("ETH-USD", second(1), second(4)))
+            return len(self.requests)
+
+        rows = page([ROUNDS[3]])
+        listed = [reply(status=503), reply(status=400), *rows]
+        client, _ = self.serve(others={f"{self.RANGE}&pending=1": listed, self.RANGE: rows})
+        self.assertEqual([count_requests() for _ in range(3)], [3, 3, 2])
+        with mock.patch("time.monotonic", return_value=time.monotonic() + 3600):
+            self.assertEqual([count_requests() for _ in range(2)], [1, 1])
 
     def test_range_follows_the_cursor_through_large_and_empty_pages(self):
         pages = {"": page([ROUNDS[3]] * 100, "a&b"), "&cursor=a%26b": page([], "c"), "&cursor=c": page([ROUNDS[2], ROUNDS[1]])}
