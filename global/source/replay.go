@@ -147,7 +147,7 @@ func (e *Exchange) mockResponse(
 	for _, c := range []*Call{&e.One, &e.All} {
 		for _, pair := range listed {
 			t := e.ticker(pair, feeds.Ref{})
-			if !e.trades(pair) || t.fill(c.Get) != path {
+			if t.fill(c.Get) != path {
 				continue
 			}
 			pattern := t.fill(strings.ReplaceAll(c.Answer, "*", "{BASE}{QUOTE}"))
