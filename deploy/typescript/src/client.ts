@@ -3,6 +3,7 @@ import { GossipPriceError, HALTED, fail } from './errors.js'
 import { Follower, type PairUpdate } from './follower.js'
 import { pricesBetween } from './history.js'
 import { type Endpoint, getJSON } from './http.js'
+import { withToJSON } from './json.js'
 import { type Report, buildReports, fetchTogether } from './report.js'
 import { Subscription } from './subscription.js'
 import { checkDelays, checkMaxAge, checkPair, parseDate, parseHeaders, parsePairs, parseURL } from './usage.js'
@@ -108,7 +109,9 @@ export class Client {
     checkMaxAge(options)
     const proven = await fetchTogether(list, (pair) => this.#latest(pair, options))
     for (const { price } of proven) checkAge(price, options.maxAgeMs) // the first ones have aged since
-    return buildReports(proven)
+    const reports = buildReports(proven)
+    if (this.#checker.serializable) reports.flatMap((report) => [report, ...report.prices]).forEach(withToJSON)
+    return reports
   }
 
   /**

@@ -1,6 +1,5 @@
 import { Signature } from 'ethers'
 import { malformed } from './errors.js'
-import { serializable } from './json.js'
 import { type ProvenPrice, hashPair } from './verifier.js'
 
 type Hex = `0x${string}`
@@ -47,14 +46,14 @@ export function buildReports(prices: ProvenPrice[]): Report[] {
   const certificates = new Map(prices.map((proven) => [proven.root, proven]))
   return [...certificates.values()].map(({ root, price: { roundTime, observedTime }, proposer, signatures }) => {
     const leaves = prices.filter((proven) => proven.root === root)
-    return serializable({
+    return {
       round: BigInt(roundTime.getTime() / 1000),
       observedAt: BigInt(observedTime.getTime()),
       proposer: proposer as Hex,
-      prices: leaves.map(({ price }) => serializable({ pair: price.pair, price: price.priceE18 })),
+      prices: leaves.map(({ price }) => ({ pair: price.pair, price: price.priceE18 })),
       ...multiproof(leaves),
       signatures: signatures.map(compact),
-    })
+    }
   })
 }
 

@@ -1,6 +1,6 @@
 import { TypedDataEncoder, concat, id, keccak256, parseUnits, recoverAddress } from 'ethers'
 import { fail, malformed, quote } from './errors.js'
-import { serializable } from './json.js'
+import { withToJSON } from './json.js'
 import { MAX_SIGNERS, type Roster, isObject, matches, parseAddress, parseJSON, parseRoster, parseTime } from './parse.js'
 import { checkMaxAge, checkPair } from './usage.js'
 
@@ -13,6 +13,8 @@ export interface VerifierOptions {
   quorum?: number
   /** How far a price may be ahead of this machine's clock. Default: 5,000. */
   clockSkewMs?: number
+  /** Lets `JSON.stringify` write prices and reports, with their bigints as decimal strings. Default: false. */
+  serializable?: boolean
 }
 
 export interface AgeOptions {
@@ -27,7 +29,7 @@ export interface VerifiedPrice {
   readonly pair: string
   /** The exact price as a decimal string, such as `'3280.25'`. */
   readonly price: string
-  /** The exact price multiplied by 10^18. `JSON.stringify` writes it as a decimal string. */
+  /** The exact price multiplied by 10^18. `JSON.stringify` throws on it, unless you set `serializable`. */
   readonly priceE18: bigint
   readonly roundTime: Date
   readonly observedTime: Date
@@ -78,8 +80,9 @@ export class RowChecker {
   readonly #network: string
   readonly #roster: Roster
   readonly clockSkewMs: number
+  readonly serializable: boolean
 
-  constructor({ network, roster, quorum = 3, clockSkewMs = 5_000 }: VerifierOptions) {
+  constructor({ network, roster, quorum = 3, clockSkewMs = 5_000, serializable = false }: VerifierOptions) {
     if (!matches(network, /^[!-~]+$/)) fail('usage', "set network to the network's name, such as 'devnet'")
     if (typeof roster !== 'string') fail('usage', 'set roster to the contents of roster.txt, as a string')
     if (!Number.isInteger(quorum) || quorum < 1 || quorum > MAX_SIGNERS) fail('usage', `set quorum to 1 to ${MAX_SIGNERS}`)
@@ -87,6 +90,7 @@ export class RowChecker {
     this.#network = network
     this.#roster = parseRoster(roster, quorum)
     this.clockSkewMs = clockSkewMs
+    this.serializable = serializable
   }
 
   check(input: unknown, pair: string, maxAgeMs: number): ProvenPrice {
@@ -123,7 +127,8 @@ export class RowChecker {
     const ahead = Math.max(round, observedAt) - Date.now()
     if (ahead > this.clockSkewMs) fail('future', `the price is dated ${ahead} ms in the future: check this machine's clock`)
     const [roundTime, observedTime] = [new Date(round), new Date(observedAt)]
-    const verified = serializable({ id: digest, network: this.#network, pair, price, priceE18, roundTime, observedTime })
+    const verified = { id: digest, network: this.#network, pair, price, priceE18, roundTime, observedTime }
+    if (this.serializable) withToJSON(verified)
     checkAge(verified, maxAgeMs)
     return { price: verified, proposer, proof, root, signatures }
   }

@@ -121,15 +121,15 @@ test('separately signed prices need separate reports, which omit signatures of n
 })
 
 /** Returns a price from each method, then a report and one of its prices. */
-async function everyResult(t) {
+async function everyResult(t, settings) {
   const proof = sign({ price: '3280.000000000000000001', round: 7 })
   const { client } = await mockNode(t, {
     [ETH]: [json({ proof })],
     [`${ETH}&at=2027-01-15T08:00:03Z`]: [json({ proof, final: true })],
     [RANGE]: [json({ prices: [proof], next: null })],
-  })
+  }, settings)
   const prices = [
-    new Verifier({ network, roster }).verify(proof, 'ETH-USD', options),
+    new Verifier({ network, roster, ...settings }).verify(proof, 'ETH-USD', options),
     await client.latest('ETH-USD', options),
     await client.at('ETH-USD', second(3), options),
     ...await range(client),
@@ -142,9 +142,9 @@ async function everyResult(t) {
   return [...prices, report, report.prices[0]]
 }
 
-test('JSON.stringify writes the bigints of prices and reports as exact strings', limit, async (t) => {
+test('serializable prices and reports write their bigints as exact strings', limit, async (t) => {
   const replacer = (_, value) => (typeof value === 'bigint' ? String(value) : value)
-  for (const result of await everyResult(t)) {
+  for (const result of await everyResult(t, { serializable: true })) {
     const plain = structuredClone(result)
     assert.match(JSON.stringify(result), /"3280000000000000000001"/)
     assert.equal(JSON.stringify(result), JSON.stringify(plain, replacer))
@@ -153,13 +153,10 @@ test('JSON.stringify writes the bigints of prices and reports as exact strings',
   }
 })
 
-test("a program's own toJSON methods take precedence", limit, async (t) => {
-  const results = await everyResult(t)
-  BigInt.prototype.toJSON = function () { return `${this}n` }
-  t.after(() => delete BigInt.prototype.toJSON)
-  for (const result of results) {
-    assert.match(JSON.stringify(result), /"3280000000000000000001n"/)
-    assert.equal(JSON.stringify(Object.assign(result, { toJSON: () => 'mine' })), '"mine"')
+test("by default, a program's replacer receives bigints", limit, async (t) => {
+  const tag = (_, value) => (typeof value === 'bigint' ? `${value}n` : value)
+  for (const result of await everyResult(t)) {
+    assert.match(JSON.stringify(result, tag), /"3280000000000000000001n"/)
   }
 })
 
