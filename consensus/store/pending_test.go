@@ -66,6 +66,9 @@ func (b *backlog) all(q store.Query) (rows []consensus.Row, junk, pages int) {
 			b.t.Fatalf("%+v: got %d rows and error %v, want at most the limit", q, len(page.Rows), err)
 		}
 		rows, junk, pages = append(rows, page.Rows...), junk+page.Junk, pages+1
+		if pages > 100 {
+			b.t.Fatalf("%+v: got %s, and the listing doesn't end", q, describeRows(rows))
+		}
 	}
 	return rows, junk, pages
 }
