@@ -38,6 +38,8 @@ type Exchange struct {
 	unknownText string
 	// isUnknownEmpty is true if Unknown is merely a success without data. From the bulk call, that is an empty list.
 	isUnknownEmpty bool
+	// fallsBackToAll is true if the exchange responds to an unlisted pair as it does to the bulk call.
+	fallsBackToAll bool
 	// selection is set if the bulk call can be limited to some pairs.
 	selection selection
 	// renamed is for assets that the exchange lists under another symbol, even in {Base} and {Quote}.
@@ -56,9 +58,9 @@ type Call struct {
 	//	{INVERSE}     the price of one unit of the quote currency in the base currency
 	//	{TIME}        a Unix timestamp in seconds or milliseconds
 	//
-	// An array with one element matches any array that contains a matching element. Longer arrays match by
-	// position, and null matches anything. The key "*" matches the only member of an object. An array element
-	// may identify its pair in at most one member, or in its first position.
+	// An array that holds one object or array matches any array that contains a matching element. Other arrays
+	// match by position, and null matches anything. The key "*" matches the only member of an object. An array
+	// element may identify its pair in at most one member, or in its first position.
 	Answer string
 }
 
@@ -125,13 +127,14 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			},
 			selection: selection{before: "&pair=", item: "{BASE}{QUOTE}"},
 		},
-		{ // responds to an unlisted pair with the list of all pairs
-			Name:       "bitstamp",
-			Address:    "https://www.bitstamp.net",
-			Quotes:     allQuotes,
-			Unknown:    "pair",
-			Limit:      Limit{Requests: 10_000, Per: 10 * time.Minute},
-			Commercial: "reportedly requires a Data License Agreement",
+		{
+			Name:           "bitstamp",
+			Address:        "https://www.bitstamp.net",
+			Quotes:         allQuotes,
+			Unknown:        "pair",
+			fallsBackToAll: true,
+			Limit:          Limit{Requests: 10_000, Per: 10 * time.Minute},
+			Commercial:     "reportedly requires a Data License Agreement",
 			One: Call{
 				Get:    "/api/v2/ticker/{base}{quote}/",
 				Answer: `{"bid":"{BID}","ask":"{ASK}","timestamp":"{TIME}"}`,

@@ -17,18 +17,20 @@ import (
 // parseResponse returns a price or an error for each pair of a request. It alone decides whether an exchange lists a
 // pair, which matters because one that doesn't loses its vote, while one that is down keeps it:
 //
-//   - A pair is not listed if a well-formed list of markets lacks it, or if the exchange says so.
+//   - A pair is not listed if a well-formed list of all markets lacks it, or if the exchange says so.
 //   - A market that is present without a usable bid and ask is down.
-//   - Any other response, such as an empty list, is an outage and fails the whole request.
+//   - Any other response, such as an empty list or another pair's market, is an outage and fails the whole request.
 func (e *Exchange) parseResponse(
 	r request, status int, body []byte, now time.Time, limit time.Duration,
 ) ([]rules.Result, *requestError) {
 	root := decodeJSON(body)
 	if status == http.StatusOK {
-		for _, call := range e.formatsOf(r.call) {
-			if results, ok := readMarkets(newMatcher(call, root), r.listings, now, limit); ok {
-				return results, nil
-			}
+		results, ok := r.call.readMarkets(root, r.listings, now, limit)
+		if !ok && e.fallsBackToAll {
+			results, ok = e.All.readMarkets(root, r.listings, now, limit)
+		}
+		if ok {
+			return results, nil
 		}
 	}
 	switch {
@@ -40,31 +42,30 @@ func (e *Exchange) parseResponse(
 	return nil, newServerFault("no prices in response %.100q", body)
 }
 
-// formatsOf returns the calls in whose format an exchange may respond to a call. Bitstamp responds to an unknown pair
-// with its complete list.
-func (e *Exchange) formatsOf(call Call) []Call {
-	hasCompleteList := e.All.Get != "" && !namesPair(e.All.Get)
-	if hasCompleteList && call.Answer != e.All.Answer {
-		return []Call{call, e.All}
-	}
-	return []Call{call}
-}
-
-// readMarkets returns a result for each listing. It fails unless the response has a well-formed market, which need not
-// be a requested one.
-func readMarkets(m *matcher, listings []*listing, now time.Time, limit time.Duration) (_ []rules.Result, ok bool) {
+// readMarkets returns a result for each listing. It fails unless the response has a requested market, or is a
+// well-formed list of all markets.
+func (c Call) readMarkets(
+	root any, listings []*listing, now time.Time, limit time.Duration,
+) (_ []rules.Result, ok bool) {
+	m := newMatcher(c, root)
 	list := sync.OnceValue(func() marketList { return listIn(m.pattern, m.response, &listings[0].ticker) })
 	results := make([]rules.Result, len(listings))
 	for i, l := range listings {
 		if found, isComplete := m.find(&l.ticker); isComplete {
 			results[i], ok = found.result(now, limit), true
 		} else if list().has(&l.ticker) {
-			results[i] = rules.Failed(newRequestError(CauseMalformed, "the market is listed, but has no usable price"))
+			results[i] = rules.Failed(errNoOrders)
 		} else {
 			results[i] = rules.Failed(price.ErrNoSuchPair)
 		}
 	}
-	return results, ok || list().isWellFormed()
+	return results, ok || !c.isForOnePair() && list().isWellFormed()
+}
+
+// isForOnePair reports whether a call names both symbols. Coinbase's calls name one, and list all of its markets.
+func (c Call) isForOnePair() bool {
+	get := strings.ToLower(c.Get)
+	return strings.Contains(get, "{base}") && strings.Contains(get, "{quote}")
 }
 
 // marketList is the part of a response that lists markets by name. The zero value is an empty list.
@@ -116,7 +117,7 @@ func (l marketList) isWellFormed() bool {
 		"{BASE}", upper, "{QUOTE}", upper, "{Base}", upper, "{Quote}", upper).Replace(l.name) + "$")
 	anyPair := matcher{found: captures{}}
 	for name, market := range l.markets {
-		if form.MatchString(name) && anyPair.match(l.pattern, market) {
+		if form.MatchString(name) && anyPair.match(l.pattern, market) && anyPair.found.hasOrders() {
 			return true
 		}
 	}

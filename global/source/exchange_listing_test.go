@@ -3,6 +3,7 @@ package source_test
 import (
 	"cmp"
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -36,8 +37,8 @@ var dialects = map[string]dialect{
 		status: 404, unknown: `{"message":"NotFound"}`,
 	},
 	"kraken": {
-		one:    format{`{"error":[],"result":{MARKETS}}`, `"COINUSDC":{"b":[BID],"a":[ASK]}`},
-		all:    format{`{"error":[],"result":{MARKETS}}`, `"COIN/USDC":{"b":[BID],"a":[ASK]}`},
+		one:    format{`{"error":[],"result":{MARKETS}}`, `"COINUSDC":{"b":[BID,"1","1.0"],"a":[ASK,"1","1.0"]}`},
+		all:    format{`{"error":[],"result":{MARKETS}}`, `"COIN/USDC":{"b":[BID,"1","1.0"],"a":[ASK,"1","1.0"]}`},
 		status: 200, unknown: `{"error":["EQuery:Unknown asset pair"]}`,
 	},
 	"bitstamp": {
@@ -81,7 +82,7 @@ var dialects = map[string]dialect{
 		status: 400, unknown: `{"label":"INVALID_CURRENCY"}`,
 	},
 	"htx": {
-		one:    format{`{"status":"ok","ts":` + now2000 + `,"tick":MARKETS}`, `{"bid":[BID],"ask":[ASK]}`},
+		one:    format{`{"status":"ok","ts":` + now2000 + `,"tick":MARKETS}`, `{"bid":[BID,1],"ask":[ASK,1]}`},
 		all:    format{`{"status":"ok","ts":` + now2000 + `,"data":[MARKETS]}`, `{"symbol":"coinusdc","bid":BID,"ask":ASK}`},
 		status: 200, unknown: `{"status":"error","err-msg":"invalid symbol"}`,
 	},
@@ -109,6 +110,7 @@ const (
 	isPriced   = "priced"
 	isUnlisted = "not listed"
 	isDown     = "down"
+	isEmpty    = "down, with advice about a market without orders"
 )
 
 type listingCase struct {
@@ -127,14 +129,21 @@ func casesOfAnyCall(f format, others ...string) []listingCase {
 		{200, `[{"error":"maintenance"}]`, isDown},
 		{200, `[]`, isDown},
 	}
-	for _, nothing := range []string{`null`, `""`, `0`, `"0"`, `"0.00000000"`, `[]`, `{}`, `false`} {
-		cases = append(cases, listingCase{200, with(f.entry("ETH", nothing, `"2"`)), isDown})
+	for nothing, want := range map[string]string{
+		`null`: isEmpty, `""`: isEmpty, `0`: isEmpty, `"0"`: isEmpty, `"0.00000000"`: isEmpty,
+		`[]`: isDown, `{}`: isDown, `false`: isDown,
+	} {
+		cases = append(cases, listingCase{200, with(f.entry("ETH", nothing, `"2"`)), want})
 		if strings.Contains(f.market, "ASK") {
-			cases = append(cases, listingCase{200, with(f.entry("ETH", `"2"`, nothing)), isDown})
+			cases = append(cases, listingCase{200, with(f.entry("ETH", `"2"`, nothing)), want},
+				listingCase{200, with(f.entry("ETH", nothing, nothing)), want})
 		}
 	}
-	if strings.Contains(f.market, "[BID]") {
-		cases = append(cases, listingCase{200, with(f.entry("ETH", "", "")), isDown})
+	if side := regexp.MustCompile(`:\[BID.*?]`); side.MatchString(f.market) {
+		for _, nothing := range []string{":[]", ":null"} {
+			empty := format{f.body, side.ReplaceAllString(f.market, nothing)}
+			cases = append(cases, listingCase{200, with(empty.entry("ETH", "", `"2"`)), isEmpty})
+		}
 	}
 	return cases
 }
@@ -163,11 +172,15 @@ func TestOneRuleDecidesWhetherAPairIsListed(t *testing.T) {
 			cases := append(casesOfAnyCall(cmp.Or(d.one, d.all)),
 				listingCase{d.status, d.unknown, isUnlisted},
 				listingCase{403, d.unknown, isDown}, listingCase{429, d.unknown, isDown}, listingCase{503, d.unknown, isDown})
-			if e.Name == "coinbase" { // its lists depend on the request
+			switch {
+			case e.Name == "coinbase": // its lists depend on the request
 				cases = append(cases, casesOfList(format{d.one.body, d.all.market})...)
-			} else if e.All.Get != "" && e.Name != "kraken" { // Kraken's only market is taken to be the requested one
+			case e.Name == "bitstamp":
 				cases = append(cases, casesOfList(d.all)...)
 				cases = append(cases, casesOfAnyCall(d.all, d.all.entry("XYZ", `"7"`, `"7"`))...)
+			case e.All.Get != "" && e.Name != "kraken": // Kraken's only market is taken to be the requested one
+				// A cache that ignores queries responds with another market.
+				cases = append(cases, listingCase{200, d.all.with(d.all.entry("XYZ", `"7"`, `"7"`)), isDown})
 			}
 			checkListing(t, e.Name, cases, "ETH-USDC")
 		})
@@ -199,10 +212,20 @@ func checkListing(t *testing.T, exchange string, cases []listingCase, pairs ...p
 				got = isPriced
 			} else if errors.Is(result.Err, price.ErrNoSuchPair) {
 				got = isUnlisted
+			} else if c.want == isEmpty && strings.Contains(remedyOf(result.Err), "no orders") {
+				got = isEmpty
 			}
 			if got != c.want {
 				t.Errorf("response %d %s\ngot %s (%v), want %s", c.status, c.body, got, result.Err, c.want)
 			}
 		})
 	}
+}
+
+func remedyOf(err error) string {
+	var advisor interface{ Remedy() string }
+	if errors.As(err, &advisor) {
+		return advisor.Remedy()
+	}
+	return ""
 }

@@ -3,6 +3,7 @@ package source
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -17,6 +18,13 @@ const (
 	maxList       = 10_000 // array elements searched for a pair
 	inverseDigits = 10     // significant digits of an inverted rate; further digits are inexact
 )
+
+var errNoOrders error = &requestError{
+	error: errors.New("the market has no usable bid or ask"),
+	cause: CauseMalformed,
+	remedy: "A market without a bid or ask has no orders. If that lasts, remove that source for the pair, " +
+		"in GP_FEEDS or GP_SOURCES.",
+}
 
 // decodeJSON decodes a JSON value, or returns nil if it is malformed. Numbers are kept as text to avoid
 // rounding.
@@ -33,6 +41,9 @@ func decodeJSON(text []byte) any {
 
 // result returns the midpoint of bid and ask as the price, unless they are stale, crossed or too far apart.
 func (c captures) result(now time.Time, limit time.Duration) rules.Result {
+	if !c.hasOrders() {
+		return rules.Failed(errNoOrders)
+	}
 	bid, ask, err := c.bidAndAsk()
 	if err != nil {
 		return rules.Failed(newRequestError(CauseMalformed, "%w", err))
@@ -43,6 +54,16 @@ func (c captures) result(now time.Time, limit time.Duration) rules.Result {
 		}
 	}
 	return resultOfBook(bid, ask, bid.Middle(ask))
+}
+
+// hasOrders reports whether no captured price is null, empty or zero.
+func (c captures) hasOrders() bool {
+	for _, name := range []string{"{BID}", "{ASK}", "{INVERSE}"} {
+		if text, ok := c[name]; ok && strings.Trim(text, "0.") == "" {
+			return false
+		}
+	}
+	return true
 }
 
 // bidAndAsk returns the captured bid and ask. If the exchange has only a single rate, both are that rate.
@@ -82,7 +103,7 @@ type matcher struct {
 	// their first element.
 	indexes map[*any]map[string][]any
 
-	pair  *ticker // the pair being matched; if nil, any market with a bid and an ask matches
+	pair  *ticker // the pair being matched; if nil, any market matches
 	found captures
 }
 
@@ -111,7 +132,13 @@ func (m *matcher) match(pattern, value any) bool {
 		object, _ := value.(map[string]any)
 		return m.matchObject(pattern, object)
 	case []any:
-		list, _ := value.([]any)
+		list, isList := value.([]any)
+		if first, _ := pattern[0].(string); len(pattern) == 1 && isCapture(first) { // a side of a book: price, size
+			if len(list) == 0 {
+				return (isList || value == nil) && m.matchText(first, nil)
+			}
+			return m.matchText(first, list[0])
+		}
 		return m.matchList(pattern, list)
 	}
 	return true
@@ -130,6 +157,9 @@ func (m *matcher) matchText(pattern string, value any) bool {
 		m.found[pattern] = value
 	case json.Number:
 		m.found[pattern] = value.String()
+	case nil: // a market without orders
+		m.found[pattern] = ""
+		return pattern != "{TIME}"
 	default:
 		return false
 	}
@@ -140,6 +170,9 @@ func isCapture(pattern string) bool {
 	return pattern == "{BID}" || pattern == "{ASK}" || pattern == "{INVERSE}" || pattern == "{TIME}"
 }
 
+// missing stands for a member that an object doesn't have. Unlike null, it doesn't match a price.
+type missing struct{}
+
 func (m *matcher) matchObject(pattern, object map[string]any) bool {
 	for name, member := range pattern {
 		if name == "*" && len(object) == 1 {
@@ -147,7 +180,11 @@ func (m *matcher) matchObject(pattern, object map[string]any) bool {
 		} else {
 			name = m.pair.fill(name)
 		}
-		if !m.match(member, object[name]) {
+		value, ok := object[name]
+		if !ok {
+			value = missing{}
+		}
+		if !m.match(member, value) {
 			return false
 		}
 	}

@@ -26,7 +26,7 @@ var responses = map[string][]struct {
 		{200, `{"data":{"currency":"ETH","rates":{"00":"180000.12345678901234567","1INCH":"1e400","USD":"3280.25","VND":7}}}`, "3280.25"},
 		{200, `{"data":{"currency":"ETH","rates":{"USD":"3280.2512345678901234567"}}}`, "3280.251234567890123457"},
 		{200, `{"data":{"currency":"ETH","rates":{"USD":"-1"}}}`, "parse price"},
-		{200, `{"data":{"currency":"ETH","rates":{"USD":"0"}}}`, "parse price"},
+		{200, `{"data":{"currency":"ETH","rates":{"USD":"0"}}}`, "no usable bid"},
 		{200, `{"data":{"currency":"ETH","rates":{"USD":"NaN"}}}`, "parse price"},
 		{200, `{"data":{"currency":"ETH","rates":{"USD":"` + strings.Repeat("0", 1000) + `1e0"}}}`, "parse price"}, // a longer number would be slow to parse
 		{200, `{"data":{"currency":"ETH","rates":{"EUR":"2800"}}}`, unknown},
@@ -51,7 +51,7 @@ var responses = map[string][]struct {
 		{200, `{"error":"EService:Unavailable"}`, "EService:Unavailable"},
 		{200, `{"error":[],"result":{}}`, "no prices"},
 		{200, `{"error":[],"result":{"XETHZUSD":{"a":["3280.5"],"b":["0.00001"]}}}`, "are more than 1% apart"},
-		{200, `{"error":[],"result":{"XETHZUSD":{"a":["3280.5"],"b":[]}}}`, "no prices"},
+		{200, `{"error":[],"result":{"XETHZUSD":{"a":["3280.5"],"b":[]}}}`, "no usable bid"},
 	},
 	"bitstamp": {
 		{200, `{"timestamp":"SEC","last":"3270","bid":"3280.00","ask":"3280.50","market_type":"SPOT"}`, "3280.25"},
@@ -83,7 +83,7 @@ var responses = map[string][]struct {
 		{200, `[1e999999999,1,1e999999999,1]`, "parse price"},
 		{200, `[1e-999999999,1,1e-999999999,1]`, "parse price"},
 		{200, `[1e-30,1,1e-30,1]`, "parse price"},
-		{200, `[null,1,3280,1]`, "no prices"},
+		{200, `[null,1,3280,1]`, "no usable bid"},
 		{500, `["error",10020,"symbol: invalid"]`, unknown},
 		{429, `["error",11010,"ratelimit: error"]`, "status 429"},
 		{500, `["error",20060,"maintenance"]`, "status 500"},

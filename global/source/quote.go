@@ -45,7 +45,8 @@ func (f *fetch) inputOf(r route) rules.Input {
 		result.Err = errTimeout
 	}
 	result.Source = r.source.Name
-	result.IsOptional = !r.source.trades(r.listing.pair)
+	// Releases accepted and ignored an unusual quote currency, so a running network may name a dead or blocked market.
+	result.IsOptional = !r.listing.hadPrice && !r.source.trades(r.listing.pair)
 	in := rules.Input{
 		Result:    result,
 		Market:    r.listing.pair,

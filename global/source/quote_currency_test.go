@@ -56,7 +56,7 @@ func TestNamedQuoteCurrencyIsQueried(t *testing.T) {
 }
 
 // Releases accepted these sources and ignored them, so their failures must not cost a price.
-func TestFailureOfANamedQuoteCurrencyHasNoVote(t *testing.T) {
+func TestNamedQuoteCurrencyHasNoVoteBeforeItsFirstPrice(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		status int
@@ -95,6 +95,35 @@ func TestPriceInANamedQuoteCurrencyHasAVote(t *testing.T) {
 	})
 }
 
+func TestNamedQuoteCurrencyKeepsItsVoteAfterItsFirstPrice(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		handler := withBinance("coinbase kraken bitstamp: ETH-JPY=100", 200, binanceBook("ETHJPY", "100", "100"))
+		config := source.Config{Sources: strings.Fields("coinbase kraken:JPY bitstamp:JPY binance:JPY"), Rule: source.Median}
+		w := newTestMarket(t, config, func(w http.ResponseWriter, r *http.Request) { handler(w, r) })
+		w.expect(t, "ETH-JPY", "100")
+		handler = withBinance("coinbase: ETH-JPY=100; kraken bitstamp: ETH-JPY=200", 503, "")
+		w.expect(t, "ETH-JPY", "disagree")
+	})
+}
+
+func TestWideBookInANamedQuoteCurrencyObjectsOnlyAfterAPrice(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var book string
+		w := newTestMarket(t, source.Config{Sources: []string{"coinbase", "binance:FDUSD"}},
+			func(w http.ResponseWriter, r *http.Request) {
+				withBinance("coinbase: ETH-USD=3200 FDUSD-USD=1", 200, book)(w, r)
+			})
+		for _, step := range []struct{ bid, ask, want string }{
+			{"2000", "2900", "3200"}, {"2000", "2900", "3200"}, {"3200", "3200", "3200"}, {"2000", "2900", "contradicts"},
+		} {
+			book = binanceBook("ETHFDUSD", step.bid, step.ask)
+			w.expect(t, "ETH-USD", step.want)
+		}
+	})
+}
+
 // Such a source has no vote, and programs still recognize it by price.ErrNoSuchPair.
 func TestSourceThatIsNotQueriedSaysSo(t *testing.T) {
 	t.Parallel()
@@ -102,6 +131,7 @@ func TestSourceThatIsNotQueriedSaysSo(t *testing.T) {
 	for _, c := range []struct{ source, pair, reason, remedy string }{
 		{"kraken", "BTC-JPY", "not queried for JPY markets", "kraken:JPY"},
 		{"binance", "ETH-EUR", "not queried for EUR markets", "binance:EUR"},
+		{"binance", "USDT-USD", "not queried for USD markets", "Write binance:USD if"},
 		{"binance:USDT", "USDT-USD", "not queried…USDT in itself", ""},
 		{"own", "ETH-USD", "not queried…only XAU-USD", ""},
 	} {
@@ -110,9 +140,8 @@ func TestSourceThatIsNotQueriedSaysSo(t *testing.T) {
 			config.Sources = []string{c.source, "gemini"}
 			w := newTestMarket(t, config, respondWith(400, `"symbol"`))
 			err := w.expect(t, price.Pair(c.pair), "not queried").Sources[0].Err
-			var advisor interface{ Remedy() string }
 			if !errors.Is(err, price.ErrNoSuchPair) || !message.Mentions(err.Error(), c.reason) ||
-				!errors.As(err, &advisor) || !strings.Contains(advisor.Remedy(), c.remedy) {
+				!strings.Contains(remedyOf(err), c.remedy) {
 				t.Errorf("%s for %s: got %#v, want %q with a remedy about %s", c.source, c.pair, err, c.reason, c.remedy)
 			}
 			if name, _, _ := strings.Cut(c.source, ":"); strings.Contains(fmt.Sprint(w.requests), name) {

@@ -195,7 +195,7 @@ func (f *File) ExchangeMarkets(pairs []price.Pair, sources []string) []price.Pai
 func (f *File) Queries(exchange string, usual []string, pairs []price.Pair, sources []string) bool {
 	for _, feed := range f.Needed(pairs, Defaults(sources, "", 0)) {
 		for _, ref := range feed.Sources {
-			if ref.Name == exchange && ref.Via != feed.Pair.Base() && ref.Allows(ref.Market(feed.Pair), usual) {
+			if ref.Name == exchange && f.WhyNotQueried(ref, feed.Pair, usual) == nil {
 				return f.Source(exchange) == nil
 			}
 		}

@@ -48,6 +48,16 @@ func TestLegChoosesPairAndSourcesForAConversion(t *testing.T) {
 	}
 }
 
+func TestAdviceNeverPricesACurrencyInItself(t *testing.T) {
+	t.Parallel()
+	for pair, want := range map[string]bool{"ETH-USD": true, "USDT-USD": false} {
+		_, problems := feeds.Parse("pairs: {"+pair+": {sources: [binance]}}", settings(0))
+		if got := fmt.Sprint(problems); strings.Contains(got, "binance:USDT") != want || !strings.Contains(got, "binance:USD ") {
+			t.Errorf("%s: got %s, want advice with binance:USD, and with binance:USDT = %t", pair, got, want)
+		}
+	}
+}
+
 // FuzzParse checks that a file is either rejected without revealing a secret, or names only real sources.
 func FuzzParse(f *testing.F) {
 	f.Add("pairs: {A-USD: &a {sources: [kraken:EUR], symbols: {kraken: B/C}, min: 1}, B-USD: {<<: *a}}")

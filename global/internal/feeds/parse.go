@@ -216,8 +216,7 @@ func (p *parser) checkMarket(ref Ref, pair price.Pair) error {
 	case ref.Via == pair.Base():
 		return fmt.Errorf("%s would price %s in itself: remove :%s", ref, ref.Via, ref.Via)
 	case !ref.Allows(ref.Market(pair), quotes):
-		return fmt.Errorf("%s isn't queried for %s markets: write %[1]s:%[3]s to convert its price, or %[1]s:%[2]s if it "+
-			"lists %[4]s", ref.Name, quote, quotes[0], pair)
+		return fmt.Errorf("%s isn't queried for %s markets: write %s", ref.Name, quote, waysToQuery(ref.Name, pair, quotes))
 	case custom == nil || custom.Pair == "" || custom.Pair == ref.Market(pair):
 		return nil
 	case custom.Pair.Base() == pair.Base():

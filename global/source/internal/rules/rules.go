@@ -50,6 +50,9 @@ func (pr *Pricer) Quote(inputs []Input, ppm uint64) *Quote {
 	for i := range inputs {
 		in := &inputs[i]
 		q.Results[i] = in.Result
+		if in.IsOptional {
+			q.Results[i].discard(in.Err) // its wide book must not object
+		}
 		if in.Leg != nil {
 			convert(&q.Results[i], in.Market, in.Leg)
 		}
