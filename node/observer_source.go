@@ -58,7 +58,7 @@ func lastSigned(ctx context.Context, env environment, m memory, series *store.Se
 	}
 	return func(pair price.Pair) time.Time {
 		latest, _ := m.history.Latest(pair, env.now())
-		return slices.MaxFunc([]time.Time{stored[pair], latest.Proof.ObservedTime.Time}, time.Time.Compare)
+		return slices.MaxFunc([]time.Time{stored[pair], latest.RoundTime.Time}, time.Time.Compare)
 	}
 }
 

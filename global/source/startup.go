@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -12,13 +13,26 @@ import (
 	"github.com/gossip-price/gossip-price/global/source/internal/rules"
 )
 
+// recheckAfter is the shortest time between two requests that can show whether a response's time moves.
+const recheckAfter = 5 * time.Second
+
+// oldResponse is a listing's first well-formed response that exceeded max_age. One response can't tell a delayed source
+// from one that is between publications. Two can, because only a delayed source's time moves while it stays too old.
+type oldResponse struct {
+	result      rules.Result // without max_age
+	priceTime   time.Time
+	recheckAt   time.Time
+	isRechecked bool // even a failed request counts, so that a quota can't keep the node unready
+	isDelayed   bool
+}
+
 // FetchAtStartup is Fetch for the round in which a node starts. The next round repeats its requests even if they have a
 // refresh, because nodes restart at different times and would otherwise reuse different prices. Its responses stand in
 // only while those requests fail. The pairs that are also in tested are fetched only to show that the node can get a
 // price, so they leave no objection behind.
 //
-// old lists the tested pairs that have no price only because the response that the round was signed with has since
-// exceeded max_age.
+// old lists the tested pairs that have no price only because a source is between publications. It takes two calls, at
+// least five seconds apart, to tell that from a source whose delay exceeds max_age.
 func (m *Market) FetchAtStartup(
 	ctx context.Context, pairs, tested []price.Pair, found func(price.Quote),
 ) (old []price.Pair, _ error) {
@@ -29,8 +43,10 @@ func (m *Market) FetchAtStartup(
 	for l := range f.results {
 		l.reusable.retryBy(nextRound)
 	}
-	for _, fd := range wanted {
-		if isTested(fd) && f.isBetweenPublications(fd) {
+	testedFeeds := slices.DeleteFunc(slices.Clone(wanted), func(fd *feed) bool { return !isTested(fd) })
+	excused := f.excuseOldResponses(testedFeeds)
+	for _, fd := range testedFeeds {
+		if f.isBetweenPublications(fd, excused) {
 			old = append(old, fd.Pair)
 		}
 	}
@@ -44,9 +60,60 @@ func (l *listing) readAtAnyAge(s *feeds.Source, root any, date, now time.Time) {
 	l.atAnyAge, l.priceTime = readPrice(&lenient, document{root, &l.ticker}, date, now)
 }
 
-// isBetweenPublications reports whether a feed has neither a price nor a halt, but gets a price from the old responses
-// that this round may have been signed with.
-func (f *fetch) isBetweenPublications(fd *feed) bool {
+// excuseOldResponses returns the result without max_age of each listing whose old response met max_age when the round
+// began, and whose source has been rechecked without showing a delay.
+func (f *fetch) excuseOldResponses(tested []*feed) map[*listing]rules.Result {
+	sources := map[*listing]*feeds.Source{}
+	for _, fd := range tested {
+		for r := range fd.allRoutes {
+			sources[r.listing] = r.source.custom
+		}
+	}
+	excused := map[*listing]rules.Result{}
+	for l, s := range sources {
+		first := f.trackOldResponse(l)
+		switch {
+		case first == nil || floor(f.planned, f.Interval).Sub(first.priceTime) > s.MaxAge:
+		case first.isDelayed:
+			f.explainOld(l, "the source is delayed by more than max_age", "Raise max_age in GP_FEEDS.")
+		case first.isRechecked:
+			excused[l] = first.result
+		default:
+			l.reusable.retryBy(first.recheckAt)
+			f.explainOld(l, "checking whether the source is delayed", "Wait for the next request, in about 30 seconds.")
+		}
+	}
+	return excused
+}
+
+// trackOldResponse updates a listing's oldResponse with this fetch, and returns it. It returns nil if there is none.
+func (f *fetch) trackOldResponse(l *listing) *oldResponse {
+	result, first := f.results[l], f.oldResponses[l]
+	hasOldPrice := isOld(result) && rules.HasPriceOrBook(l.atAnyAge)
+	switch {
+	case hasPriceOrHalt(result):
+		delete(f.oldResponses, l)
+	case first == nil && hasOldPrice:
+		f.oldResponses[l] = &oldResponse{result: l.atAnyAge, priceTime: l.priceTime, recheckAt: f.planned.Add(recheckAfter)}
+	case first == nil || errors.Is(result.Err, price.ErrNotAsked):
+	case hasOldPrice && l.priceTime.Sub(first.priceTime) > recheckAfter/2: // a time from an Age header isn't exact
+		first.isDelayed = true
+	case !f.planned.Before(first.recheckAt):
+		first.isRechecked = true
+	}
+	return f.oldResponses[l]
+}
+
+// explainOld adds a finding and its remedy to a listing's result, if that is an old response.
+func (f *fetch) explainOld(l *listing, finding, remedy string) {
+	if result := f.results[l]; isOld(result) {
+		result.Err = &requestError{error: fmt.Errorf("%w; %s", result.Err, finding), cause: CauseMalformed, remedy: remedy}
+		f.results[l], f.quotes = result, nil
+	}
+}
+
+// isBetweenPublications reports whether a feed has neither a price nor a halt, but gets a price from excused responses.
+func (f *fetch) isBetweenPublications(fd *feed, excused map[*listing]rules.Result) bool {
 	if q := f.quote(fd); !q.Price.IsZero() || errors.Is(q.Err, price.ErrHalted) {
 		return false
 	}
@@ -57,26 +124,13 @@ func (f *fetch) isBetweenPublications(fd *feed) bool {
 	}
 	usesOld := false
 	for r := range fd.allRoutes {
-		result, isKnown := f.results[r.listing]
-		if isOld(result) && f.mayHaveSigned(fd.Pair, r) {
-			result, usesOld = r.listing.atAnyAge, true
-		}
-		if isKnown {
+		if result, isExcused := excused[r.listing]; isExcused {
+			lenient.results[r.listing], usesOld = result, true
+		} else if result, isKnown := f.results[r.listing]; isKnown {
 			lenient.results[r.listing] = result
 		}
 	}
 	return usesOld && !lenient.quote(fd).Price.IsZero()
-}
-
-// mayHaveSigned reports whether a pair may have been signed in this round with a route's latest response. That response
-// must have met max_age when the round began, and existed when the pair got its price. Any other old response may come
-// from a source whose delay always exceeds max_age.
-func (f *fetch) mayHaveSigned(pair price.Pair, r route) bool {
-	at := r.listing.priceTime
-	if r.source.custom == nil || floor(f.planned, f.Interval).Sub(at) > r.source.custom.MaxAge {
-		return false
-	}
-	return f.LastSigned == nil || at.Sub(f.LastSigned(pair)) <= f.ClockSkew
 }
 
 func isOld(r rules.Result) bool {
