@@ -14,7 +14,7 @@ import (
 func TestShortRoundsWarnOnlyAboutLimitsThatTheyExceed(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		seconds      time.Duration
+		seconds      int
 		sources, url string
 		pair         price.Pair
 		want         string
@@ -31,7 +31,7 @@ func TestShortRoundsWarnOnlyAboutLimitsThatTheyExceed(t *testing.T) {
 			t.Parallel()
 			var logged strings.Builder
 			warnOfShortRounds(slog.New(slog.NewTextHandler(&logged, nil)), &config.Config{
-				FetchPriceInterval: c.seconds * time.Second,
+				FetchPriceInterval: time.Duration(c.seconds) * time.Second,
 				Sources:            strings.Fields(c.sources),
 				PriceURL:           c.url,
 				Pairs:              []price.Pair{c.pair},
