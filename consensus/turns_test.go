@@ -246,6 +246,21 @@ func TestCertifiedPairsAreNotSignedAgain(t *testing.T) {
 	}
 }
 
+// While a pair is being added, a node co-signs prices for which it will never keep a certificate.
+func TestStepListsEveryAttestedPair(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 4, 3)
+	g.policy.Pairs = []price.Pair{"ETH-USD"}
+	e := g.engine(1)
+	g.observe(e, start(), 0, 2)
+	r := g.Report([]string{"BTC-USD", "ETH-USD"}, g.observations(0, 1, 2), g.keys[0])
+	g.must(e.ReceiveReport(start(), g.Encode(r)))
+	got, want := step(t, e, start()).Attested[first().Round], []price.Pair{"BTC-USD", "ETH-USD"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got attested pairs %v, want %v", got, want)
+	}
+}
+
 // A node proposes once per attempt, even if it restarts and receives its own report from a peer.
 func TestRestartedNodeDoesNotProposeAgain(t *testing.T) {
 	t.Parallel()

@@ -209,3 +209,6 @@ func (k *keeper) Err() error {
 
 // Statement returns what the node can say about its own signing (rule 7.6).
 func (k *keeper) Statement() finality.Statement { return k.attestations.Statement(k.Err()) }
+
+// Completed records that the journal has every member's certificates for some rounds.
+func (k *keeper) Completed(rounds finality.Span) { k.attestations.Completed(rounds) }

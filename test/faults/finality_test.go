@@ -183,6 +183,21 @@ func TestQuietRoundsBecomeFinalWithOneOfFourDown(t *testing.T) { //nolint:parall
 	})
 }
 
+// Once the members have compared their journals, it no longer matters what they signed before a power failure.
+func TestPastCrashesDoNotBlockFinalAnswers(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		s := newSettlement(n)
+		for _, member := range n.Nodes {
+			s.crash(member)
+		}
+		n.StartAll()
+		s.tradeIn(s.NextRound()).wantFinal("with every member")
+		s.crash(n.Nodes[3])
+		s.tradeIn(s.NextRound()).wantFinal("with one member down")
+	})
+}
+
 // A fault begins at each moment of a round's signing. The members that got the certificate then stay away for as long
 // as the others need to make up their minds, which is the worst case.
 func TestFinalPriceNeverChanges(t *testing.T) { //nolint:paralleltest // see simulation.Run

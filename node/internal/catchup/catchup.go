@@ -41,6 +41,8 @@ type Keeper interface {
 	KeepFetched(ctx context.Context, list []*consensus.Certificate) (int, error)
 	// Statement returns what the node can say about its own signing.
 	Statement() finality.Statement
+	// Completed is called when the journal has every member's certificates for some rounds.
+	Completed(rounds finality.Span)
 }
 
 // Config holds a Syncer's settings and dependencies.
@@ -84,7 +86,7 @@ const (
 	// peerPoll is how often the syncer looks for new peers.
 	peerPoll = 3 * time.Second
 	// syncPage is the number of old rounds that a routine catch-up compares at a time. It covers a whole day if rounds
-	// last five minutes or more. Half of it must exceed finality.SettleRounds.
+	// last five minutes or more.
 	syncPage = 300
 	// maxCompared limits the peers whose last catch-up is remembered.
 	maxCompared = 256
@@ -134,7 +136,12 @@ func (s *Syncer) Run(ctx context.Context) {
 			}
 			lastSync = time.Now()
 			c, counter := s.compared.Load(), page
-			requests.Go(func() { s.catchUp(ctx, id, c, counter, unconfirmed) })
+			requests.Go(func() {
+				s.catchUp(ctx, id, c, counter, unconfirmed)
+				if rounds, ok := s.Evidence().HeardFromEveryone(); ok {
+					s.Keeper.Completed(rounds)
+				}
+			})
 			if isDue {
 				page++
 			}
@@ -217,7 +224,8 @@ func (s *Syncer) syncCandidates() []peer.ID {
 // and of one older page, which the counter selects in rotation. A gap in that page is unlikely to be the only one, so it
 // then requests everything. The newest page goes first, so that a peer that never responds costs little.
 //
-// If unconfirmed isn't 0, the catch-up also goes back to that round, unless an earlier one with the peer did.
+// For rule 7.6, it also goes back to the rounds that the peer has settled since, and to unconfirmed, unless that is 0 or
+// an earlier catch-up with the peer covered it.
 func (s *Syncer) catchUp(
 	ctx context.Context, id peer.ID, compared *comparisons, counter int, unconfirmed consensus.Round,
 ) {
@@ -242,14 +250,16 @@ func (s *Syncer) catchUp(
 		return
 	}
 
-	since := compared.otherwise
+	since, settled := compared.otherwise, now
 	result.From = recent
 	if last, found := compared.byPeer.Get(id); found {
 		since, result.From = s.Policy.RoundAt(last.wall), last.From
+		settled = result.SettledSince(last.Statement)
 	}
 	if since > now { // the clock was set back
 		since = 0
 	}
+	since = min(since, settled)
 	if unconfirmed != 0 && unconfirmed < result.From {
 		since = min(since, unconfirmed)
 	}

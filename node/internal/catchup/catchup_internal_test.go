@@ -191,6 +191,20 @@ func TestEvidenceCoversOnlyTheRequestedRounds(t *testing.T) {
 	})
 }
 
+// A peer gets the certificate for an old attestation. Its next statement is true only together with that certificate.
+func TestCatchUpGoesBackToWhatPeerHasSettled(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		late, p := n.signed(20*time.Hour), n.connect(n.Roster[1])
+		p.unsettled = []finality.Span{{First: late.Round, Last: late.Round}}
+		n.runFor(firstPass)
+		p.keep(t, late)
+		p.unsettled = nil
+		n.runFor(firstPass)
+		n.wantKept(1)
+	})
+}
+
 func TestReleasesCanIgnoreTheLongestStatement(t *testing.T) {
 	t.Parallel()
 	const lastRound = 1 << 40

@@ -53,6 +53,8 @@ func (k *fakeKeeper) KeepFetched(ctx context.Context, list []*consensus.Certific
 	return len(kept), err
 }
 
+func (*fakeKeeper) Completed(finality.Span) {}
+
 func (k *fakeKeeper) Statement() finality.Statement {
 	if k.fault != nil {
 		return finality.Statement{Before: 1}

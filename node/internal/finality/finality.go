@@ -19,12 +19,26 @@ type Span struct{ First, Last consensus.Round }
 
 func (s Span) overlaps(other Span) bool { return s.First <= other.Last && other.First <= s.Last }
 
+func (s Span) isWithin(other Span) bool { return other.First <= s.First && s.Last <= other.Last }
+
 // Statement is what a member says about its own signing.
 type Statement struct {
 	// Before is the first round in which the member may still attest, or complete a certificate.
 	Before consensus.Round
 	// Unsettled are the rounds in which it may have attested to a price for which it has no certificate.
 	Unsettled []Span
+}
+
+// SettledSince returns the oldest round that was unsettled in an earlier statement, and may not be any more. The member
+// may have obtained certificates from that round on.
+func (s Statement) SettledSince(earlier Statement) consensus.Round {
+	oldest := consensus.Round(math.MaxUint64)
+	for _, was := range earlier.Unsettled {
+		if !slices.ContainsFunc(s.Unsettled, was.isWithin) {
+			oldest = min(oldest, was.First)
+		}
+	}
+	return oldest
 }
 
 // NoStatement stands in for the statement of a member whose release makes none.
@@ -66,9 +80,9 @@ func (e Evidence) HasAll(rounds Span) bool {
 		return false
 	case e.Current.Open:
 		return e.countCovering(rounds) >= e.Enough
-	default:
-		return e.heardFromEveryone(rounds) || !e.mayHaveUnseenQuorum(rounds)
 	}
+	heard, ok := e.HeardFromEveryone()
+	return ok && rounds.isWithin(heard) || !e.mayHaveUnseenQuorum(rounds)
 }
 
 func (e Evidence) countCovering(rounds Span) (count int) {
@@ -80,8 +94,14 @@ func (e Evidence) countCovering(rounds Span) (count int) {
 	return count
 }
 
-func (e Evidence) heardFromEveryone(rounds Span) bool {
-	return !slices.ContainsFunc(e.Current.Members, func(m signing.Address) bool { return !e.Witnesses[m].covers(rounds) })
+// HeardFromEveryone returns the rounds for which this node and every member are witnesses, if there are any.
+func (e Evidence) HeardFromEveryone() (_ Span, ok bool) {
+	own := e.Witnesses[e.Self]
+	from, before := own.From, own.Before
+	for _, member := range e.Current.Members {
+		from, before = max(from, e.Witnesses[member].From), min(before, e.Witnesses[member].Before)
+	}
+	return Span{from, before - 1}, from < before && !e.Current.Open
 }
 
 // mayHaveUnseenQuorum reports whether a quorum of members may have attested to a price that the node doesn't have.

@@ -133,11 +133,6 @@ func TestAttestationIsUnsettledUntilEveryPairIsKept(t *testing.T) {
 	r.wantUnsettled("one of two pairs", beforeStart, attested)
 	r.keep(round, "BTC-USD")
 	r.wantUnsettled("both pairs", beforeStart)
-
-	r.Attested(round, []price.Pair{"SOL-USD"})
-	r.now = round.Start().Add((finality.SettleRounds + 1) * time.Minute)
-	r.keep(round, "SOL-USD")
-	r.wantUnsettled("a late certificate", beforeStart, attested)
 }
 
 func TestRecordSurvivesRestartButNotCrash(t *testing.T) {
@@ -152,6 +147,12 @@ func TestRecordSurvivesRestartButNotCrash(t *testing.T) {
 	r.wantUnsettled("restart", finality.Span{Last: round - 60}, finality.Span{First: round, Last: round})
 	r.open()
 	r.wantUnsettled("crash", finality.Span{Last: round + 600})
+	r.Completed(finality.Span{First: round, Last: round + 599})
+	r.wantUnsettled("complete until the round of the crash", finality.Span{Last: round + 600})
+	r.Completed(finality.Span{First: round, Last: round + 659})
+	r.wantUnsettled("complete through that round", finality.Span{Last: round - 1})
+	r.Completed(finality.Span{Last: round + 659})
+	r.wantUnsettled("complete from the beginning")
 }
 
 func TestFullRecordForgetsNoRound(t *testing.T) {
@@ -161,8 +162,8 @@ func TestFullRecordForgetsNoRound(t *testing.T) {
 	for attested := round; attested <= last; attested += 60 {
 		r.Attested(attested, []price.Pair{"ETH-USD"})
 	}
-	want := []finality.Span{{Last: last - (finality.MaxUnsettled-1)*60}}
-	for next := want[0].Last + 60; next <= last; next += 60 {
+	want := []finality.Span{{Last: round - 60}, {First: round, Last: last - (finality.MaxUnsettled-2)*60}}
+	for next := want[1].Last + 60; next <= last; next += 60 {
 		want = append(want, finality.Span{First: next, Last: next})
 	}
 	r.wantUnsettled("100 rounds", want...)

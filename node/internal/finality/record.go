@@ -14,13 +14,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-const (
-	// MaxUnsettled limits the spans in a statement. A Record merges its oldest ones.
-	MaxUnsettled = 32
-	// SettleRounds is for how many rounds a certificate can settle an attestation. Peers that compare only recent
-	// rounds would miss a later one.
-	SettleRounds = 100
-)
+// MaxUnsettled limits the spans in a statement. A Record merges its oldest ones.
+const MaxUnsettled = 32
 
 // Record tracks a node's attestations until its journal has certificates for their prices. It is safe for concurrent
 // use.
@@ -32,21 +27,27 @@ type Record struct {
 	path   string
 	now    func() time.Time
 
-	mu      sync.Mutex // guards entries
-	entries []entry    // oldest first; at most MaxUnsettled
+	mu    sync.Mutex // guards state
+	state state
+}
+
+// state is the content of the file.
+type state struct {
+	Since   consensus.Round // the node doesn't know what it attested to before this round
+	Entries []entry         // oldest first; fewer than MaxUnsettled
 }
 
 type entry struct {
 	Span
-	Pairs []price.Pair // those without a certificate; nil if they are unknown, so that nothing settles the entry
+	Pairs []price.Pair // those without a certificate; nil in a merged entry, which nothing settles
 }
 
 // Open takes over the record that the node's last run saved at path. The caller must hold the data directory's lock.
 func Open(policy consensus.Policy, path string, now func() time.Time) *Record {
 	r := &Record{policy: policy, path: path, now: now}
 	data, err := os.ReadFile(path)
-	if err != nil || removeDurably(path) != nil || json.Unmarshal(data, &r.entries) != nil {
-		r.entries = []entry{{Span: Span{0, policy.RoundAt(now())}}}
+	if err != nil || removeDurably(path) != nil || json.Unmarshal(data, &r.state) != nil {
+		r.state = state{Since: policy.RoundAt(now()) + 1}
 	}
 	r.limit()
 	return r
@@ -68,7 +69,7 @@ func removeDurably(path string) error {
 func (r *Record) Save() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	data, err := json.Marshal(r.entries)
+	data, err := json.Marshal(r.state)
 	if err == nil {
 		err = global.ReplaceFile(r.path, ".new", data, 0o600)
 	}
@@ -84,10 +85,10 @@ func (r *Record) Attested(round consensus.Round, pairs []price.Pair) {
 	defer r.mu.Unlock()
 	i := r.indexOf(round)
 	if i < 0 {
-		i = len(r.entries)
-		r.entries = append(r.entries, entry{Span: Span{round, round}})
+		i = len(r.state.Entries)
+		r.state.Entries = append(r.state.Entries, entry{Span: Span{round, round}})
 	}
-	r.entries[i].Pairs = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.entries[i].Pairs, pairs))))
+	r.state.Entries[i].Pairs = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.state.Entries[i].Pairs, pairs))))
 	r.limit()
 }
 
@@ -96,28 +97,39 @@ func (r *Record) Kept(c *consensus.Certificate) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i := r.indexOf(c.Round)
-	if i < 0 || r.now().Sub(c.Round.Start()) > SettleRounds*r.policy.Interval {
+	if i < 0 {
 		return
 	}
-	r.entries[i].Pairs = slices.DeleteFunc(r.entries[i].Pairs, func(pair price.Pair) bool {
+	r.state.Entries[i].Pairs = slices.DeleteFunc(r.state.Entries[i].Pairs, func(pair price.Pair) bool {
 		_, isCertified := slices.BinarySearch(c.Pairs, pair)
 		return isCertified
 	})
-	if len(r.entries[i].Pairs) == 0 {
-		r.entries = slices.Delete(r.entries, i, i+1)
+	if len(r.state.Entries[i].Pairs) == 0 {
+		r.state.Entries = slices.Delete(r.state.Entries, i, i+1)
+	}
+}
+
+// Completed records that the journal has every certificate of some rounds, because every member has delivered its own.
+// It then no longer matters what the node attested to in them before a crash.
+func (r *Record) Completed(rounds Span) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if rounds.First < r.state.Since && r.state.Since <= rounds.Last+1 {
+		r.state.Since = rounds.First
 	}
 }
 
 // indexOf returns the index of the entry that lists a round's pairs, or -1.
 func (r *Record) indexOf(round consensus.Round) int {
-	return slices.IndexFunc(r.entries, func(e entry) bool { return e.First == round && e.Pairs != nil })
+	return slices.IndexFunc(r.state.Entries, func(e entry) bool { return e.First == round && e.Pairs != nil })
 }
 
 // limit merges the oldest entries until a statement can list them all.
 func (r *Record) limit() {
-	for len(r.entries) > MaxUnsettled {
-		a, b := r.entries[0], r.entries[1]
-		r.entries = slices.Replace(r.entries, 0, 2, entry{Span: Span{min(a.First, b.First), max(a.Last, b.Last)}})
+	for len(r.state.Entries) >= MaxUnsettled {
+		a, b := r.state.Entries[0], r.state.Entries[1]
+		merged := entry{Span: Span{min(a.First, b.First), max(a.Last, b.Last)}}
+		r.state.Entries = slices.Replace(r.state.Entries, 0, 2, merged)
 	}
 }
 
@@ -130,7 +142,10 @@ func (r *Record) Statement(journalErr error) Statement {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, e := range r.entries {
+	if r.state.Since > 0 {
+		s.Unsettled = append(s.Unsettled, Span{0, r.state.Since - 1})
+	}
+	for _, e := range r.state.Entries {
 		s.Unsettled = append(s.Unsettled, e.Span)
 	}
 	return s
