@@ -23,16 +23,6 @@ func (w *testMarket) test(t *testing.T) (isOld bool) {
 	return slices.Equal(old, tested)
 }
 
-// testTwice tests ACME-USD now and in the next attempt, and returns the second result.
-func (w *testMarket) testTwice(t *testing.T) (isOld bool) {
-	t.Helper()
-	if w.test(t) {
-		t.Error("the first response counts as old, want the node to check it with a second request")
-	}
-	global.Wait(t.Context(), 30*time.Second)
-	return w.test(t)
-}
-
 func TestNextRoundReplacesResponseOfTest(t *testing.T) {
 	t.Parallel()
 	for _, response := range []any{`{"p": 7, "h": false}`, `{"h": true}`, `{}`, http.StatusServiceUnavailable} {
@@ -73,7 +63,7 @@ pairs: {ACME-USD: {sources: [fund, check]}}`)
 				fmt.Fprint(w, `{"a": 7, "b": 9}`)
 			}
 		})
-		if w.testTwice(t) {
+		if w.test(t) {
 			t.Error("sources that disagree count as old, want a failure")
 		}
 		isCheckDown.Store(true)
@@ -86,21 +76,20 @@ func TestOnlyWellFormedResponseCountsAsOld(t *testing.T) {
 	// The round starts at 946684800, with the clock of the synctest bubble. The node starts two hours later.
 	const old = `{"p": 7, "at": 946684800, "live": 8}`
 	for _, c := range []struct {
-		name, pair, body string
-		isCached         bool
-		want             bool
+		name, pair, body, cachedFor string
+		want                        bool
 	}{
-		{"old", "sources: [daily]", old, false, true},
-		{"old copy in a cache", "sources: [daily]", old, true, true},
-		{"old leg", `sources: ["live:EUR"]`, old, false, true},
-		{"leg too old for this round", `sources: ["live:EUR"]`, `{"p": 7, "at": 946600000, "live": 8}`, false, false},
-		{"live source has moved on", "sources: [daily, live]", old, false, true},
-		{"fresh", "sources: [daily]", `{"p": 7, "at": 946692000}`, false, false},
-		{"future", "sources: [daily]", `{"p": 7, "at": 946700000}`, false, false},
-		{"no price", "sources: [daily]", `{"at": 946684800}`, false, false},
-		{"no price in a cache", "sources: [daily]", `{"at": 946684800}`, true, false},
-		{"out of bounds", "sources: [daily], min: 50", old, false, false},
-		{"primary source is broken", "sources: [live, daily]", `{"p": 7, "at": 946684800}`, false, false},
+		{"old", "sources: [daily]", old, "0", true},
+		{"old copy in a cache", "sources: [daily]", old, "7200", true},
+		{"old leg", `sources: ["live:EUR"]`, old, "0", true},
+		{"leg too old for this round", `sources: ["live:EUR"]`, `{"p": 7, "at": 946600000, "live": 8}`, "0", false},
+		{"live source has moved on", "sources: [daily, live]", old, "0", true},
+		{"fresh", "sources: [daily]", `{"p": 7, "at": 946692000}`, "0", false},
+		{"future", "sources: [daily]", `{"p": 7, "at": 946700000}`, "0", false},
+		{"no price", "sources: [daily]", `{"at": 946684800}`, "0", false},
+		{"no price in a cache", "sources: [daily]", `{"at": 946684800}`, "7200", false},
+		{"out of bounds", "sources: [daily], min: 50", old, "0", false},
+		{"primary source is broken", "sources: [live, daily]", `{"p": 7, "at": 946684800}`, "0", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -112,12 +101,10 @@ sources:
   live: {url: "http://api.test/{base}/{quote}", price: $.live}
 pairs: {EUR-USD: {sources: [daily]}, ACME-USD: {`+c.pair+`}}`)
 				w := newTestMarket(t, config, func(w http.ResponseWriter, _ *http.Request) {
-					if c.isCached {
-						w.Header().Set("Age", fmt.Sprint(time.Now().Unix()-946684800))
-					}
+					w.Header().Set("Age", c.cachedFor)
 					fmt.Fprint(w, c.body)
 				})
-				if got := w.testTwice(t); got != c.want {
+				if got := w.test(t); got != c.want {
 					t.Errorf("got old = %t, want %t; errors: %v", got, c.want, w.errs)
 				}
 			})
@@ -125,149 +112,55 @@ pairs: {EUR-USD: {sources: [daily]}, ACME-USD: {`+c.pair+`}}`)
 	}
 }
 
-func TestOldResponsePassesOnlyIfItMetMaxAgeAndItsTimeStandsStill(t *testing.T) {
+func TestOldResponsePassesOnlyIfItMetMaxAgeInTheRound(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		round, start, published time.Duration // the last two count from the start of the round; max_age is 5 minutes
-		want                    bool          // unless the source is delayed
+		round, start time.Duration // start counts from the beginning of the round
+		age          time.Duration // max_age is 5 minutes
+		want         bool
 	}{
-		{15 * time.Second, 10 * time.Second, -15 * time.Minute, false},
-		{15 * time.Second, 10 * time.Second, -5 * time.Minute, false}, // the second test is in a later round
-		{time.Minute, 10 * time.Second, -5 * time.Minute, true},
-		{10 * time.Minute, 10 * time.Second, -15 * time.Minute, false},
-		{10 * time.Minute, 9 * time.Minute, -5*time.Minute - time.Second, false},
-		{10 * time.Minute, 9 * time.Minute, -5 * time.Minute, true},
-		{10 * time.Minute, 9 * time.Minute, 0, true},
-		{10 * time.Minute, 9 * time.Minute, 3 * time.Minute, true},
-		{24 * time.Hour, 23 * time.Hour, 22 * time.Hour, true},
-		{24 * time.Hour, 23 * time.Hour, -8 * time.Hour, false},
+		{15 * time.Second, 10 * time.Second, 15 * time.Minute, false},
+		{10 * time.Minute, 10 * time.Second, 15 * time.Minute, false},
+		{10 * time.Minute, 590 * time.Second, 15 * time.Minute, false},
+		{10 * time.Minute, 9 * time.Minute, 14*time.Minute + time.Second, false},
+		{10 * time.Minute, 9 * time.Minute, 14 * time.Minute, true},
+		{10 * time.Minute, 9 * time.Minute, 6 * time.Minute, true}, // published again since the round began
+		{24 * time.Hour, 23 * time.Hour, 7 * time.Hour, true},
+		{24 * time.Hour, 23 * time.Hour, 31 * time.Hour, false},
 	} {
-		for keys, places := range map[string][]string{
-			"price: $.p":                          {"Last-Modified", "Date", "Age"},
-			"price: $.p, time: $.at":              {"at", "Date", "Age"},
-			"price: $.p, time: $.at, refresh: 2m": {"at", "Date", "Age"},
-		} {
-			for _, place := range places {
-				for _, isDelayed := range []bool{false, true} {
-					synctest.Test(t, func(t *testing.T) {
-						published := time.Now().Add(c.published)
-						w := newAPIMarket(t, keys+", max_age: 5m", respondWithAge(place, func() time.Duration {
-							if isDelayed {
-								return c.start - c.published
-							}
-							return time.Since(published)
-						}))
-						w.Interval = c.round
-						global.Wait(t.Context(), c.start+700*time.Millisecond) // Age is rounded to seconds
-						if got, want := w.testTwice(t), c.want && !isDelayed; got != want {
-							t.Errorf("%+v, {%s}, shown by %s, delayed = %t: got old = %t, want %t",
-								c, keys, place, isDelayed, got, want)
-						}
-					})
+		for _, shownBy := range []string{"at", "Last-Modified", "Date", "Age"} {
+			for _, keys := range []string{"price: $.p", "price: $.p, time: $.at"} {
+				hasTime := strings.Contains(keys, "time")
+				if shownBy == "at" && !hasTime || shownBy == "Last-Modified" && hasTime {
+					continue
 				}
+				synctest.Test(t, func(t *testing.T) {
+					w := newAPIMarket(t, keys+", max_age: 5m", respondWithAge(shownBy, c.age))
+					w.Interval = c.round
+					global.Wait(t.Context(), c.start)
+					if got := w.test(t); got != c.want {
+						t.Errorf("%+v, {%s}, shown by %s: got old = %t, want %t", c, keys, shownBy, got, c.want)
+					}
+				})
 			}
 		}
 	}
 }
 
 // respondWithAge serves a price whose age shows only in one place: a header, or the body's "at".
-func respondWithAge(place string, age func() time.Duration) http.HandlerFunc {
+func respondWithAge(place string, age time.Duration) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		at := time.Now()
 		switch place {
 		case "at":
-			at = at.Add(-age())
+			at = at.Add(-age)
 		case "Age":
-			w.Header().Set(place, fmt.Sprint(int(age().Seconds())))
+			w.Header().Set(place, fmt.Sprint(age.Seconds()))
 		default:
-			w.Header().Set(place, at.Add(-age()).UTC().Format(http.TimeFormat))
+			w.Header().Set(place, at.Add(-age).UTC().Format(http.TimeFormat))
 		}
 		fmt.Fprintf(w, `{"p": 7, "at": %d}`, at.Unix())
 	}
-}
-
-func TestLaterRequestsDecideWhetherASourceIsDelayed(t *testing.T) {
-	t.Parallel()
-	// The round starts at 946684800, and the tests begin three hours later. The source is a leg. Its response also
-	// has a fresh price for another pair, so a refresh would keep it.
-	at := func(seconds int) string {
-		return fmt.Sprintf(`{"EUR": {"p": 7, "at": %d}, "GBP": {"p": 7, "at": 946695600}}`, 946684800+seconds)
-	}
-	const limited, checking, delayed = http.StatusTooManyRequests, "checking whether", "is delayed by"
-	const attempt = 30 * time.Second
-	for _, c := range []struct {
-		name, retryAfter string
-		gap              time.Duration
-		responses        []any
-		want             []string // for each response, "old" or a part of the error
-	}{
-		{"unchanged", "", attempt, []any{at(0), at(0)}, []string{checking, "old"}},
-		{"quota", "", attempt, []any{at(0), limited}, []string{checking, "old"}},
-		{"Retry-After", "600", 2 * time.Second, []any{at(0), limited, at(4), at(6)}, []string{checking, "429", "429", "old"}},
-		{"too soon to tell", "", time.Second, []any{at(0), at(0)}, []string{checking, checking}},
-		{"no response at all", "", attempt, []any{limited, limited}, []string{"429", "429"}},
-		{"delayed", "", attempt, []any{at(0), at(30), at(30)}, []string{checking, delayed, delayed}},
-		{"delayed, then a quota", "", attempt, []any{at(0), at(30), limited}, []string{checking, delayed, "429"}},
-		{"new publication", "", attempt, []any{at(0), at(10800)}, []string{checking, "<nil>"}},
-	} {
-		for _, refresh := range []string{"", ", refresh: 1h"} {
-			if refresh != "" && c.retryAfter != "" { // a refresh prevents such early requests
-				continue
-			}
-			t.Run(c.name+refresh, func(t *testing.T) {
-				t.Parallel()
-				synctest.Test(t, func(t *testing.T) {
-					var body atomic.Pointer[any]
-					w := newTestMarket(t, withFeeds(t, source.Config{Interval: 24 * time.Hour}, `
-sources:
-  fx: {url: "http://api.test/fx", price: "$.{BASE}.p", time: "$.{BASE}.at", max_age: 2h`+refresh+`}
-  fund: {url: "http://api.test/fund", pair: ACME-EUR, price: $}
-pairs: {EUR-USD: {sources: [fx]}, GBP-USD: {sources: [fx]}, ACME-USD: {sources: ["fund:EUR"]}}`),
-						func(w http.ResponseWriter, r *http.Request) {
-							if r.URL.Path == "/fund" {
-								fmt.Fprint(w, 3)
-								return
-							}
-							w.Header().Set("Retry-After", c.retryAfter)
-							respondWithCurrent(&body)(w, r)
-						})
-					global.Wait(t.Context(), 3*time.Hour)
-					pairs := []price.Pair{"ACME-USD", "GBP-USD"}
-					for i, want := range c.want {
-						next := time.Now().Add(c.gap)
-						body.Store(&c.responses[i])
-						old, err := w.FetchAtStartup(t.Context(), pairs, pairs, func(price.Quote) {})
-						if isOld := len(old) > 0; isOld != (want == "old") || !isOld && !strings.Contains(fmt.Sprint(err), want) {
-							t.Errorf("test %d: got the old pairs %v and the error %v, want %q", i+1, old, err, want)
-						}
-						global.Wait(t.Context(), time.Until(next))
-					}
-				})
-			})
-		}
-	}
-}
-
-// A source gets only eight requests per fetch.
-func TestOldResponseDoesNotPassWhileItWaitsForItsTurn(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := withFeeds(t, source.Config{Interval: 24 * time.Hour, Sources: []string{"api"}},
-			`sources: {api: {url: "http://api.test/{base}", price: $.p, time: $.at, max_age: 5m}}`)
-		w := newTestMarket(t, c, respondWithAge("at", func() time.Duration { return 15 * time.Minute }))
-		var pairs []price.Pair
-		for i := range 12 {
-			pairs = append(pairs, price.Pair(fmt.Sprintf("A%d-USD", i)))
-		}
-		global.Wait(t.Context(), time.Hour)
-		for range 4 {
-			if old, _ := w.FetchAtStartup(t.Context(), pairs, pairs, func(price.Quote) {}); len(old) > 0 {
-				t.Errorf("got the old pairs %v from a delayed source, want none", old)
-			}
-			slices.Reverse(pairs)
-			global.Wait(t.Context(), 30*time.Second)
-		}
-	})
 }
 
 func TestStartupResponseStandsInUntilItIsReplaced(t *testing.T) {

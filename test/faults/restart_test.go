@@ -147,13 +147,11 @@ func TestOldResponsePassesOnlyInSignedRound(t *testing.T) { //nolint:paralleltes
 		member.Stop()
 		before := api.requests.Load()
 		member.Start()
-		simulation.Pass(6 * time.Second)
-		wantCheck(n, member, "price", health.Failing, "checking whether the source is delayed")
 		simulation.Pass(3 * time.Minute)
 		wantCheck(n, member, "price", health.Warning, "ACME-USD", "ETH-USD", "max_age")
 		wantMargin(n, 1)
-		if got := api.requests.Load() - before; got != 4 {
-			t.Errorf("got %d requests, want two for each of the 2 pairs", got)
+		if got := api.requests.Load() - before; got != 2 {
+			t.Errorf("got %d requests, want one for each of the 2 pairs", got)
 		}
 
 		api.set("ETH", "down", member.Number)
