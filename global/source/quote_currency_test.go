@@ -131,7 +131,7 @@ func TestSourceThatIsNotQueriedSaysSo(t *testing.T) {
 	for _, c := range []struct{ source, pair, reason, remedy string }{
 		{"kraken", "BTC-JPY", "not queried for JPY markets", "kraken:JPY"},
 		{"binance", "ETH-EUR", "not queried for EUR markets", "binance:EUR"},
-		{"binance", "USDT-USD", "not queried for USD markets", "Write binance:USD if"},
+		{"binance", "USDT-USD", "not queried for USD markets", "write binance:USD if"},
 		{"binance:USDT", "USDT-USD", "not queried…USDT in itself", ""},
 		{"own", "ETH-USD", "not queried…only XAU-USD", ""},
 	} {

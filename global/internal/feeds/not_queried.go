@@ -29,7 +29,7 @@ func (f *File) WhyNotQueried(ref Ref, pair price.Pair, usual []string) error {
 	case !ref.Allows(market, usual):
 		return &notQueriedError{
 			reason: fmt.Sprintf("not queried for %s markets", market.Quote()),
-			remedy: fmt.Sprintf("Write %s.", waysToQuery(ref.Name, market, usual)),
+			remedy: fmt.Sprintf("In the pair's GP_FEEDS entry, write %s.", waysToQuery(ref.Name, market, usual)),
 		}
 	}
 	return nil
