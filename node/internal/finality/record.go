@@ -110,7 +110,8 @@ func (r *Record) Kept(c *consensus.Certificate) {
 }
 
 // Completed records that the journal has every certificate of some rounds, because every member has delivered its own.
-// It then no longer matters what the node attested to in them before a crash.
+// It then no longer matters what the node attested to in them before a crash, unless its GP_PAIRS lacked one of those
+// pairs. Rule 7.6 leaves that case out.
 func (r *Record) Completed(rounds Span) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
