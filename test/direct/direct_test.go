@@ -141,7 +141,7 @@ func TestNodePricesFromTheExchangesThroughADelisting(t *testing.T) {
 	}
 	requireNamespaces(t)
 	program := cluster.Build(t)
-	var running sync.WaitGroup // the scenarios mostly wait, so they needn't queue for a core as parallel tests do
+	var running sync.WaitGroup      // the scenarios mostly wait, so they needn't queue for a core as parallel tests do
 	for name := range scenarios() { //nolint:paralleltest // see running
 		command := isolated(t, "-test.run=^"+t.Name()+"$", "-test.timeout=3m")
 		command.Env = []string{scenarioVariable + "=" + name, programVariable + "=" + program, "TMPDIR=" + t.TempDir()}
