@@ -208,11 +208,12 @@ func checkListing(t *testing.T, exchange string, cases []listingCase, pairs ...p
 			_, _ = w.fetch(t, pairs...)
 			result := w.quotes[pairs[0]].Sources[0]
 			got := isDown
-			if result.Err == nil {
+			switch {
+			case result.Err == nil:
 				got = isPriced
-			} else if errors.Is(result.Err, price.ErrNoSuchPair) {
+			case errors.Is(result.Err, price.ErrNoSuchPair):
 				got = isUnlisted
-			} else if c.want == isEmpty && strings.Contains(remedyOf(result.Err), "no orders") {
+			case c.want == isEmpty && strings.Contains(remedyOf(result.Err), "no orders"):
 				got = isEmpty
 			}
 			if got != c.want {
