@@ -224,8 +224,8 @@ func (s *Syncer) syncCandidates() []peer.ID {
 // and of one older page, which the counter selects in rotation. A gap in that page is unlikely to be the only one, so it
 // then requests everything. The newest page goes first, so that a peer that never responds costs little.
 //
-// For rule 7.6, it also goes back to the rounds that the peer has settled since, and to unconfirmed, unless that is 0 or
-// an earlier catch-up with the peer covered it.
+// For rule 7.6, it also goes back to unconfirmed, unless that is 0 or an earlier catch-up with the peer covered it.
+// Of the rounds that were covered, it repeats those that the peer has settled since.
 func (s *Syncer) catchUp(
 	ctx context.Context, id peer.ID, compared *comparisons, counter int, unconfirmed consensus.Round,
 ) {
@@ -259,16 +259,17 @@ func (s *Syncer) catchUp(
 	if since > now { // the clock was set back
 		since = 0
 	}
-	since = min(since, settled)
 	if unconfirmed != 0 && unconfirmed < result.From {
 		since = min(since, unconfirmed)
 	}
+	from := max(settled-settled%step, result.From, oldest)
 	if since < recent+length/2 { // the rounds just before since may have reached the peer later
-		if !s.fetchRange(ctx, id, pageBefore(since), recent).ok {
-			return
-		}
-		result.From = min(result.From, pageBefore(since))
+		from = min(from, pageBefore(since))
 	}
+	if from < recent && !s.fetchRange(ctx, id, from, recent).ok {
+		return
+	}
+	result.From = min(result.From, from)
 	if result.From <= oldest { // older rounds are left to the gap finder
 		result.From = 0
 	}

@@ -205,6 +205,24 @@ func TestCatchUpGoesBackToWhatPeerHasSettled(t *testing.T) {
 	})
 }
 
+// A peer that has crashed settles all earlier rounds at once. That must not make the node compare the whole day.
+func TestSettlingDoesNotWidenTheComparedRounds(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		n.syncer.compared.Store(newComparisons(n.start))
+		p := n.connect(n.Roster[1], n.signed(20*time.Hour))
+		p.unsettled = []finality.Span{{Last: n.start}}
+		n.runFor(firstPass)
+		before := n.syncer.Evidence().Witnesses[p.address].From
+		p.unsettled = nil
+		n.runFor(firstPass)
+		n.wantKept(0)
+		if w := n.syncer.Evidence().Witnesses[p.address]; w.From != before || len(w.Unsettled) != 0 {
+			t.Errorf("the peer is a witness from round %d, except for %v; want all from %d", w.From, w.Unsettled, before)
+		}
+	})
+}
+
 func TestReleasesCanIgnoreTheLongestStatement(t *testing.T) {
 	t.Parallel()
 	const lastRound = 1 << 40
