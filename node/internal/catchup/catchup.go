@@ -220,12 +220,38 @@ func (s *Syncer) syncCandidates() []peer.ID {
 	return append(members, others...)
 }
 
+// pages divides the rounds that a node wants into pages of syncPage rounds, counting back from the current round.
+type pages struct {
+	step   consensus.Round // the interval
+	oldest consensus.Round
+	recent consensus.Round // where the newest page begins
+}
+
+func (s *Syncer) pagesAt(now consensus.Round) pages {
+	p := pages{step: consensus.Round(s.Policy.Interval / time.Second), oldest: s.Policy.WantFrom(now)}
+	p.recent = p.before(now)
+	return p
+}
+
+func (p pages) length() consensus.Round { return syncPage * p.step }
+
+// before returns the first round of the page that ends with r.
+func (p pages) before(r consensus.Round) consensus.Round {
+	return max(p.oldest+p.length(), r-r%p.step) - p.length()
+}
+
+// older returns the last round of one of the older pages, which the counter selects in rotation.
+func (p pages) older(counter int) consensus.Round {
+	count := (p.recent - p.oldest + p.length() - 1) / p.length()
+	return p.recent - consensus.Round(counter)%count*p.length()
+}
+
 // catchUp requests the missing certificates of the newest page, of the rounds since the last catch-up with the peer,
 // and of one older page, which the counter selects in rotation. A gap in that page is unlikely to be the only one, so it
 // then requests everything. The newest page goes first, so that a peer that never responds costs little.
 //
-// For rule 7.6, it also goes back to unconfirmed, unless that is 0 or an earlier catch-up with the peer covered it.
-// Of the rounds that were covered, it repeats those that the peer has settled since.
+// For rule 7.6, it repeats the covered rounds that the peer has settled since. It also covers one more page than the
+// last catch-up, or goes back to unconfirmed, unless that is 0.
 func (s *Syncer) catchUp(
 	ctx context.Context, id peer.ID, compared *comparisons, counter int, unconfirmed consensus.Round,
 ) {
@@ -236,25 +262,28 @@ func (s *Syncer) catchUp(
 	defer s.release(id)
 
 	result := comparison{wall: s.Now(), monotonic: time.Now()}
-	now, step := s.Policy.RoundAt(result.wall), consensus.Round(s.Policy.Interval/time.Second)
-	oldest, length := s.Policy.WantFrom(now), syncPage*step
-	pageBefore := func(r consensus.Round) consensus.Round { return max(oldest+length, r-r%step) - length }
-	recent := pageBefore(now)
-	newest := s.fetchRange(ctx, id, recent, now)
+	now := s.Policy.RoundAt(result.wall)
+	p := s.pagesAt(now)
+	newest := s.fetchRange(ctx, id, p.recent, now)
 	if !newest.ok {
 		return
 	}
 	result.Statement = newest.statement
-	if recent == oldest {
+	if p.recent == p.oldest {
 		compared.byPeer.Add(id, result)
 		return
 	}
 
-	since, settled := compared.otherwise, now
-	result.From = recent
+	since := compared.otherwise
+	result.From = p.recent
+	var further outcome
 	if last, found := compared.byPeer.Get(id); found {
-		since, result.From = s.Policy.RoundAt(last.wall), last.From
-		settled = result.SettledSince(last.Statement)
+		since, result.From = s.Policy.RoundAt(last.wall), min(last.From, p.before(last.From))
+		further = s.fetchOlder(ctx, id, p, result.From, last.From)
+		settled := result.SettledSince(last.Statement)
+		if !further.ok || !s.fetchOlder(ctx, id, p, max(settled.First, last.From), settled.Last).ok {
+			return
+		}
 	}
 	if since > now { // the clock was set back
 		since = 0
@@ -262,27 +291,33 @@ func (s *Syncer) catchUp(
 	if unconfirmed != 0 && unconfirmed < result.From {
 		since = min(since, unconfirmed)
 	}
-	from := max(settled-settled%step, result.From, oldest)
-	if since < recent+length/2 { // the rounds just before since may have reached the peer later
-		from = min(from, pageBefore(since))
+	if since < p.recent+p.length()/2 { // the rounds just before since may have reached the peer later
+		if !s.fetchRange(ctx, id, p.before(since), p.recent).ok {
+			return
+		}
+		result.From = min(result.From, p.before(since))
 	}
-	if from < recent && !s.fetchRange(ctx, id, from, recent).ok {
-		return
-	}
-	result.From = min(result.From, from)
-	if result.From <= oldest { // older rounds are left to the gap finder
+	if result.From <= p.oldest { // older rounds are left to the gap finder
 		result.From = 0
 	}
 
-	pages := (recent - oldest + length - 1) / length
-	until := recent - consensus.Round(counter)%pages*length
-	older := s.fetchRange(ctx, id, pageBefore(until), until)
-	if older.fetched > 0 {
-		older = s.fetchRange(ctx, id, oldest, recent)
+	until := p.older(counter)
+	older := s.fetchRange(ctx, id, p.before(until), until)
+	if older.fetched > 0 || further.fetched > 0 {
+		older = s.fetchRange(ctx, id, p.oldest, p.recent)
 	}
 	if older.ok {
 		compared.byPeer.Add(id, result)
 	}
+}
+
+// fetchOlder requests the part of an inclusive range, if any, that lies in the older pages.
+func (s *Syncer) fetchOlder(ctx context.Context, id peer.ID, p pages, from, until consensus.Round) outcome {
+	from, until = max(from, p.oldest), min(until, p.recent-1)
+	if from > until {
+		return outcome{ok: true}
+	}
+	return s.fetchRange(ctx, id, from-from%p.step, until-until%p.step+p.step)
 }
 
 // FetchRound requests one round's certificates from two peers, and waits until they respond or ctx is done.

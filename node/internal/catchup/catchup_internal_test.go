@@ -205,20 +205,38 @@ func TestCatchUpGoesBackToWhatPeerHasSettled(t *testing.T) {
 	})
 }
 
-// A peer that has crashed settles all earlier rounds at once. That must not make the node compare the whole day.
-func TestSettlingDoesNotWidenTheComparedRounds(t *testing.T) {
+// A peer that has crashed settles its earlier rounds in steps. No step may make the node compare the whole day.
+func TestCatchUpRepeatsOnlyWhatPeerHasSettled(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		p := n.connect(n.Roster[1])
+		p.unsettled = []finality.Span{{Last: n.start - 14*3600}}
+		n.runFor(firstPass)
+		p.keep(t, n.signed(22*time.Hour), n.signed(12*time.Hour)) // not among the settled rounds
+		p.unsettled = []finality.Span{{Last: n.start - 16*3600}}
+		n.runFor(firstPass)
+		n.wantKept(0)
+	})
+}
+
+// After a crash, a node can vouch for old rounds only once it has compared them with every member. That must happen
+// before one of them goes down, and so without a client.
+func TestRoutineCatchUpsCoverTheDayPageByPage(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		n.syncer.compared.Store(newComparisons(n.start))
-		p := n.connect(n.Roster[1], n.signed(20*time.Hour))
-		p.unsettled = []finality.Span{{Last: n.start}}
+		p := n.connect(n.Roster[1], n.signed(23*time.Hour))
 		n.runFor(firstPass)
-		before := n.syncer.Evidence().Witnesses[p.address].From
-		p.unsettled = nil
-		n.runFor(firstPass)
-		n.wantKept(0)
-		if w := n.syncer.Evidence().Witnesses[p.address]; w.From != before || len(w.Unsettled) != 0 {
-			t.Errorf("the peer is a witness from round %d, except for %v; want all from %d", w.From, w.Unsettled, before)
+		for _, want := range []consensus.Round{n.start - 5*3600, n.start - 10*3600, n.start - 15*3600, n.start - 20*3600} {
+			if got := n.syncer.Evidence().Witnesses[p.address].From; got != want {
+				t.Errorf("the peer is a witness from round %d, want %d", got, want)
+			}
+			n.wantKept(0)
+			n.runFor(firstPass)
+		}
+		n.wantKept(1)
+		if got := n.syncer.Evidence().Witnesses[p.address].From; got != 0 {
+			t.Errorf("the peer is a witness from round %d, want all rounds", got)
 		}
 	})
 }

@@ -29,16 +29,20 @@ type Statement struct {
 	Unsettled []Span
 }
 
-// SettledSince returns the oldest round that was unsettled in an earlier statement, and may not be any more. The member
-// may have obtained certificates from that round on.
-func (s Statement) SettledSince(earlier Statement) consensus.Round {
-	oldest := consensus.Round(math.MaxUint64)
+// SettledSince returns a span with all rounds that were unsettled in an earlier statement, and aren't any more. The
+// member may have obtained certificates for them. If there are none, First is after Last.
+func (s Statement) SettledSince(earlier Statement) Span {
+	settled := Span{First: math.MaxUint64}
 	for _, was := range earlier.Unsettled {
-		if !slices.ContainsFunc(s.Unsettled, was.isWithin) {
-			oldest = min(oldest, was.First)
+		if slices.ContainsFunc(s.Unsettled, was.isWithin) {
+			continue
 		}
+		if i := slices.IndexFunc(s.Unsettled, Span{was.First, was.First}.isWithin); i >= 0 { // see Record.Completed
+			was.First = s.Unsettled[i].Last + 1
+		}
+		settled = Span{min(settled.First, was.First), max(settled.Last, was.Last)}
 	}
-	return oldest
+	return settled
 }
 
 // NoStatement stands in for the statement of a member whose release makes none.
