@@ -250,8 +250,7 @@ func (p pages) older(counter int) consensus.Round {
 // and of one older page, which the counter selects in rotation. A gap in that page is unlikely to be the only one, so it
 // then requests everything. The newest page goes first, so that a peer that never responds costs little.
 //
-// For rule 7.6, it repeats the covered rounds that the peer has settled since. It also covers one more page than the
-// last catch-up, or goes back to unconfirmed, unless that is 0.
+// For rule 7.6, it also goes back to unconfirmed, unless that is 0 or an earlier catch-up with the peer covered it.
 func (s *Syncer) catchUp(
 	ctx context.Context, id peer.ID, compared *comparisons, counter int, unconfirmed consensus.Round,
 ) {
@@ -274,16 +273,11 @@ func (s *Syncer) catchUp(
 		return
 	}
 
-	since := compared.otherwise
+	since, fetchedOld := compared.otherwise, 0
 	result.From = p.recent
-	var further outcome
 	if last, found := compared.byPeer.Get(id); found {
-		since, result.From = s.Policy.RoundAt(last.wall), min(last.From, p.before(last.From))
-		further = s.fetchOlder(ctx, id, p, result.From, last.From)
-		settled := result.SettledSince(last.Statement)
-		if !further.ok || !s.fetchOlder(ctx, id, p, max(settled.First, last.From), settled.Last).ok {
-			return
-		}
+		since = s.Policy.RoundAt(last.wall)
+		result.From, fetchedOld = s.renewWitness(ctx, id, p, last.Witness, result.Statement)
 	}
 	if since > now { // the clock was set back
 		since = 0
@@ -303,7 +297,7 @@ func (s *Syncer) catchUp(
 
 	until := p.older(counter)
 	older := s.fetchRange(ctx, id, p.before(until), until)
-	if older.fetched > 0 || further.fetched > 0 {
+	if fetchedOld+older.fetched > 0 {
 		older = s.fetchRange(ctx, id, p.oldest, p.recent)
 	}
 	if older.ok {
@@ -311,13 +305,30 @@ func (s *Syncer) catchUp(
 	}
 }
 
-// fetchOlder requests the part of an inclusive range, if any, that lies in the older pages.
-func (s *Syncer) fetchOlder(ctx context.Context, id peer.ID, p pages, from, until consensus.Round) outcome {
-	from, until = max(from, p.oldest), min(until, p.recent-1)
-	if from > until {
-		return outcome{ok: true}
+// renewWitness requests what it takes for a peer's next statement to count for the same rounds as its last one, and for
+// one more page (rule 7.6). It returns the oldest round that it counts for, and the number of new certificates.
+func (s *Syncer) renewWitness(
+	ctx context.Context, id peer.ID, p pages, last finality.Witness, next finality.Statement,
+) (from consensus.Round, fetched int) {
+	fetch := func(first, until consensus.Round) (ok bool) {
+		first, until = max(first, p.oldest), min(until, p.recent-1)
+		if first > until {
+			return true
+		}
+		o := s.fetchRange(ctx, id, first-first%p.step, until-until%p.step+p.step)
+		fetched += o.fetched
+		return o.ok
 	}
-	return s.fetchRange(ctx, id, from-from%p.step, until-until%p.step+p.step)
+	for _, settled := range next.SettledSince(last.Statement) {
+		if !fetch(max(settled.First, last.From), settled.Last) {
+			return p.recent, fetched
+		}
+	}
+	from = min(last.From, p.before(last.From))
+	if !fetch(from, last.From) {
+		return last.From, fetched
+	}
+	return from, fetched
 }
 
 // FetchRound requests one round's certificates from two peers, and waits until they respond or ctx is done.

@@ -210,7 +210,7 @@ func TestCatchUpRepeatsOnlyWhatPeerHasSettled(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		p := n.connect(n.Roster[1])
-		p.unsettled = []finality.Span{{Last: n.start - 14*3600}}
+		p.unsettled = []finality.Span{{Last: n.start - 14*3600}, {First: n.start - 60, Last: n.start - 60}}
 		n.runFor(firstPass)
 		p.keep(t, n.signed(22*time.Hour), n.signed(12*time.Hour)) // not among the settled rounds
 		p.unsettled = []finality.Span{{Last: n.start - 16*3600}}
@@ -238,6 +238,50 @@ func TestRoutineCatchUpsCoverTheDayPageByPage(t *testing.T) {
 		if got := n.syncer.Evidence().Witnesses[p.address].From; got != 0 {
 			t.Errorf("the peer is a witness from round %d, want all rounds", got)
 		}
+	})
+}
+
+func TestGapInSettledRoundsLeadsToTheOtherGaps(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		late, p := n.signed(7*time.Hour), n.connect(n.Roster[1])
+		p.unsettled = []finality.Span{{First: late.Round, Last: late.Round}}
+		n.runFor(firstPass)
+		p.keep(t, late, n.signed(22*time.Hour))
+		p.unsettled = nil
+		n.runFor(firstPass)
+		n.wantKept(2)
+	})
+}
+
+// The second request of each catch-up fails, which is the first one that only rule 7.6 needs.
+func TestFailedRequestOnlyLimitsTheCoveredRounds(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		n.syncer.compared.Store(newComparisons(n.start))
+		p := n.connect(n.Roster[1])
+		p.unsettled = []finality.Span{{First: n.start - 7*3600, Last: n.start - 7*3600}}
+		n.runFor(firstPass)
+		n.runFor(firstPass)
+		serve := p.respond
+		p.respond = func(ctx context.Context, id peer.ID, request []byte) ([]byte, error) {
+			if p.requests.Load() == 2 {
+				return nil, errors.New("stream reset")
+			}
+			return serve(ctx, id, request)
+		}
+		wantFrom := func(failed string, want consensus.Round) {
+			t.Helper()
+			p.requests.Store(0)
+			n.runFor(firstPass)
+			w := n.syncer.Evidence().Witnesses[p.address]
+			if w.From != want || !slices.Equal(w.Unsettled, p.unsettled) || p.requests.Load() != 3 {
+				t.Errorf("%s failed: got %+v after %d requests, want rounds from %d after 3", failed, w, p.requests.Load(), want)
+			}
+		}
+		wantFrom("the next page", n.start-10*3600)
+		p.unsettled = nil
+		wantFrom("the settled round", n.start-5*3600)
 	})
 }
 

@@ -29,10 +29,9 @@ type Statement struct {
 	Unsettled []Span
 }
 
-// SettledSince returns a span with all rounds that were unsettled in an earlier statement, and aren't any more. The
-// member may have obtained certificates for them. If there are none, First is after Last.
-func (s Statement) SettledSince(earlier Statement) Span {
-	settled := Span{First: math.MaxUint64}
+// SettledSince returns spans with all rounds that were unsettled in an earlier statement, and aren't any more. The
+// member may have obtained certificates for them.
+func (s Statement) SettledSince(earlier Statement) (settled []Span) {
 	for _, was := range earlier.Unsettled {
 		if slices.ContainsFunc(s.Unsettled, was.isWithin) {
 			continue
@@ -40,7 +39,7 @@ func (s Statement) SettledSince(earlier Statement) Span {
 		if i := slices.IndexFunc(s.Unsettled, Span{was.First, was.First}.isWithin); i >= 0 { // see Record.Completed
 			was.First = s.Unsettled[i].Last + 1
 		}
-		settled = Span{min(settled.First, was.First), max(settled.Last, was.Last)}
+		settled = append(settled, was)
 	}
 	return settled
 }
