@@ -277,6 +277,9 @@ func (s *Syncer) catchUp(
 	result.From = p.recent
 	if last, found := compared.byPeer.Get(id); found {
 		since = s.Policy.RoundAt(last.wall)
+		if result.Before > last.Before { // the new statement also counts for the rounds in between
+			since = min(since, last.Before)
+		}
 		result.From, fetchedOld = s.renewWitness(ctx, id, p, last.Witness, result.Statement)
 	}
 	if since > now { // the clock was set back

@@ -254,6 +254,20 @@ func TestGapInSettledRoundsLeadsToTheOtherGaps(t *testing.T) {
 	})
 }
 
+// While its journal fails, a peer holds certificates in memory, and its statements count for no round.
+func TestCatchUpGoesBackWhenPeersJournalRecovers(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		p := n.connect(n.Roster[1])
+		p.fault = errors.New("disk is full")
+		n.runFor(firstPass)
+		p.keep(t, n.signed(12*time.Hour))
+		p.fault = nil
+		n.runFor(firstPass)
+		n.wantKept(1)
+	})
+}
+
 // The second request of each catch-up fails, which is the first one that only rule 7.6 needs.
 func TestFailedRequestOnlyLimitsTheCoveredRounds(t *testing.T) {
 	t.Parallel()
