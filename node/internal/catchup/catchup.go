@@ -308,8 +308,12 @@ func (s *Syncer) catchUp(
 	}
 }
 
-// renewWitness requests what it takes for a peer's next statement to count for the same rounds as its last one, and for
-// one more page (rule 7.6). It returns the oldest round that it counts for, and the number of new certificates.
+// renewWitness keeps a peer a witness under its next statement (rule 7.6), by requesting the rounds that it has settled
+// since its last one. It returns the oldest round for which the peer is now a witness, and the number of new
+// certificates.
+//
+// After a crash, this node can settle its own rounds only once every member is a witness for them. Until then, each call
+// goes back one more page.
 func (s *Syncer) renewWitness(
 	ctx context.Context, id peer.ID, p pages, last finality.Witness, next finality.Statement,
 ) (from consensus.Round, fetched int) {
@@ -327,11 +331,11 @@ func (s *Syncer) renewWitness(
 			return p.recent, fetched
 		}
 	}
-	from = min(last.From, p.before(last.From))
-	if !fetch(from, last.From) {
-		return last.From, fetched
+	further := min(last.From, p.before(last.From))
+	if s.Keeper.Statement().HasUnsettled(finality.Span{First: p.oldest, Last: last.From}) && fetch(further, last.From) {
+		return further, fetched
 	}
-	return from, fetched
+	return last.From, fetched
 }
 
 // FetchRound requests one round's certificates from two peers, and waits until they respond or ctx is done.

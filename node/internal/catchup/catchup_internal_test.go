@@ -225,6 +225,7 @@ func TestRoutineCatchUpsCoverTheDayPageByPage(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		n.syncer.compared.Store(newComparisons(n.start))
+		n.own.unsettled = []finality.Span{{Last: n.start}}
 		p := n.connect(n.Roster[1], n.signed(23*time.Hour))
 		n.runFor(firstPass)
 		for _, want := range []consensus.Round{n.start - 5*3600, n.start - 10*3600, n.start - 15*3600, n.start - 20*3600} {
@@ -237,6 +238,19 @@ func TestRoutineCatchUpsCoverTheDayPageByPage(t *testing.T) {
 		n.wantKept(1)
 		if got := n.syncer.Evidence().Witnesses[p.address].From; got != 0 {
 			t.Errorf("the peer is a witness from round %d, want all rounds", got)
+		}
+	})
+}
+
+func TestCatchUpAfterCleanRestartRequestsOnlyTwoPages(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		n.syncer.compared.Store(newComparisons(n.start))
+		p := n.connect(n.Roster[1])
+		n.runFor(firstPass)
+		n.runFor(firstPass)
+		if got := p.requests.Load(); got != 4 {
+			t.Errorf("two catch-ups made %d requests, want 4", got)
 		}
 	})
 }
@@ -273,6 +287,7 @@ func TestFailedRequestOnlyLimitsTheCoveredRounds(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		n.syncer.compared.Store(newComparisons(n.start))
+		n.own.unsettled = []finality.Span{{Last: n.start}}
 		p := n.connect(n.Roster[1])
 		p.unsettled = []finality.Span{{First: n.start - 7*3600, Last: n.start - 7*3600}}
 		n.runFor(firstPass)

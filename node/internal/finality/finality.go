@@ -29,6 +29,11 @@ type Statement struct {
 	Unsettled []Span
 }
 
+// HasUnsettled reports whether any of the rounds is unsettled.
+func (s Statement) HasUnsettled(rounds Span) bool {
+	return slices.ContainsFunc(s.Unsettled, rounds.overlaps)
+}
+
 // SettledSince returns spans with all rounds that were unsettled in an earlier statement, and aren't any more. The
 // member may have obtained certificates for them.
 func (s Statement) SettledSince(earlier Statement) (settled []Span) {
@@ -36,7 +41,8 @@ func (s Statement) SettledSince(earlier Statement) (settled []Span) {
 		if slices.ContainsFunc(s.Unsettled, was.isWithin) {
 			continue
 		}
-		if i := slices.IndexFunc(s.Unsettled, Span{was.First, was.First}.isWithin); i >= 0 { // see Record.Completed
+		// The span from before a crash shrinks from its end, so its beginning may still be unsettled.
+		if i := slices.IndexFunc(s.Unsettled, Span{was.First, was.First}.isWithin); i >= 0 {
 			was.First = s.Unsettled[i].Last + 1
 		}
 		settled = append(settled, was)
@@ -115,7 +121,7 @@ func (e Evidence) mayHaveUnseenQuorum(rounds Span) bool {
 		}
 		possibleSigners := 0
 		for _, member := range period.Members {
-			if w := e.Witnesses[member]; !w.covers(rounds) || slices.ContainsFunc(w.Unsettled, rounds.overlaps) {
+			if w := e.Witnesses[member]; !w.covers(rounds) || w.HasUnsettled(rounds) {
 				possibleSigners++
 			}
 		}
