@@ -158,8 +158,13 @@ func (t tracer) RejectMessage(m *pubsub.Message, reason string) {
 
 func (t tracer) DuplicateMessage(*pubsub.Message) { t.stats.count(func(c *Counts) { c.Duplicate++ }) }
 
-// DropRPC is called if a peer's outbound queue is full.
-func (t tracer) DropRPC(*pubsub.RPC, peer.ID) { t.stats.count(func(c *Counts) { c.Outbound++ }) }
+// DropRPC is called if a peer's outbound queue is full, but also if a new peer has subscribed before it has a queue.
+// That peer gets announcements once its stream is open.
+func (t tracer) DropRPC(_ *pubsub.RPC, id peer.ID) {
+	if t.hasStream(id) {
+		t.stats.count(func(c *Counts) { c.Outbound++ })
+	}
+}
 
 func (t tracer) Graft(id peer.ID, topic string) {
 	t.stats.mu.Lock()

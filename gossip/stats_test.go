@@ -40,6 +40,25 @@ func TestEachMessageIsCountedUnderOneOutcome(t *testing.T) { //nolint:parallelte
 	})
 }
 
+// At startup, a peer's subscription often arrives before this node has a stream to it.
+func TestPeerWithoutStreamIsNotCountedAsFullQueue(t *testing.T) { //nolint:paralleltest // see simulate
+	simulate(t, func(sim *simNetwork) {
+		t := sim.t
+		n := start(t, sim.host(1), gossip.Config{})
+		subscription := &pb.RPC{Subscriptions: []*pb.RPC_SubOpts{{Subscribe: new(true), Topicid: new(reports)}}}
+		if err := newAttacker(t, sim.host(2), n, false).send(subscription); err != nil {
+			t.Fatal(err)
+		}
+		start(t, sim.host(3), n.via())
+		advance(time.Second)
+		n.publish(t, "early")
+		advance(time.Second)
+		if got := n.Counts().Outbound; got != 0 {
+			t.Errorf("Outbound = %d, want 0", got)
+		}
+	})
+}
+
 // A peer that accepts no gossip stream must not join the mesh, because gossipsub would never remove it.
 func TestMeshesCountOnlyConnectedGossipPeers(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
