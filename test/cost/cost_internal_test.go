@@ -27,7 +27,7 @@ func TestTallyCountsEachPriceOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got tally
-	got.add(certificates, 3, time.Unix(10, 0), 4)
+	got.add(certificates, 3, time.Unix(10, 0), time.Second, 4)
 	want := tally{
 		rounds: 4, complete: 1, expected: 12, prices: 6, longestGap: 3,
 		toQuorum: []time.Duration{7 * time.Millisecond, 20 * time.Millisecond, 30 * time.Millisecond},

@@ -19,7 +19,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/oldjournal"
 )
 
-// These must match ./node.
+// These must match the defaults of ./node.
 const (
 	members     = 4
 	quorum      = 3
@@ -34,10 +34,13 @@ const startTimeout = 10 * time.Second
 type load struct {
 	program  string
 	networks int
+	extra    int // members in each network beyond the usual four
 	pairs    int
 	interval time.Duration
 	history  time.Duration // how far back the members' journals reach at the start
 }
+
+func (l load) size() int { return members + l.extra }
 
 // fleet is the set of processes in one run.
 type fleet struct {
@@ -110,12 +113,12 @@ func (f *fleet) startNetwork(ctx context.Context, network int) error {
 	if err != nil {
 		return err
 	}
-	for number := 1; number <= members; number++ {
+	for number := 1; number <= f.size(); number++ {
 		if err := f.startNode(ctx, network, number, strings.TrimSpace(string(address))); err != nil {
 			return err
 		}
 	}
-	f.members = append(f.members, f.pids[len(f.pids)-members:]...)
+	f.members = append(f.members, f.pids[len(f.pids)-f.size():]...)
 	return nil
 }
 
@@ -152,7 +155,8 @@ func (f *fleet) startNode(ctx context.Context, network, number int, bootstrap st
 	}
 	defer out.Close()
 	command := exec.CommandContext(ctx, f.program, "-data", path, "-bootstrap", bootstrap,
-		"-number", fmt.Sprint(number), "-pairs", fmt.Sprint(f.pairs), "-interval", f.interval.String())
+		"-number", fmt.Sprint(number), "-members", fmt.Sprint(f.size()),
+		"-pairs", fmt.Sprint(f.pairs), "-interval", f.interval.String())
 	command.Stdout = out
 	return f.start(command)
 }
@@ -182,7 +186,7 @@ func (f *fleet) start(command *exec.Cmd) error {
 
 // certificates returns the certificates that a network's members have printed so far.
 func (f *fleet) certificates(network int) (all []certificate, err error) {
-	for number := 1; number <= members; number++ {
+	for number := 1; number <= f.size(); number++ {
 		text, err := os.ReadFile(f.path(network, number) + ".out")
 		if err != nil {
 			return nil, fmt.Errorf("read certificates: %w", err)

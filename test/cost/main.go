@@ -1,8 +1,8 @@
 //go:build linux
 
 // Command cost measures the CPU, traffic and latency of a signed price, and prints a table that compares them
-// with their targets. Each network is four members and a bootstrap node, which run as ./node processes on
-// loopback. The exit code is 1 if a target is missed.
+// with their targets. Each network is a bootstrap node and usually four members, which run as ./node processes
+// on loopback. The exit code is 1 if a target is missed.
 //
 // Run it with scripts/bench.sh cost. -h lists the flags.
 package main
@@ -22,6 +22,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
@@ -40,6 +41,7 @@ type bench struct {
 	history  time.Duration
 	capacity int // networks that one core sustains; 0 means search for it
 	loops    int
+	large    int // members in the large case
 
 	versions []version
 	progress io.Writer
@@ -92,6 +94,7 @@ func (b *bench) measurers() map[string]func(context.Context) ([]row, error) {
 		"idle":     b.measureIdle,
 		"overload": b.measureOverload,
 		"starved":  b.measureStarved,
+		"large":    b.measureLarge,
 	}
 }
 
@@ -99,20 +102,21 @@ func parseFlags(arguments []string, progress io.Writer) (*bench, error) {
 	b := &bench{progress: progress}
 	flags := flag.NewFlagSet("scripts/bench.sh cost", flag.ContinueOnError)
 	flags.SetOutput(progress)
-	only := flags.String("only", "price,steady,idle,overload,starved", "comma-separated `cases` to measure")
+	only := flags.String("only", "price,steady,idle,overload,starved", "comma-separated `cases` to measure; large is another")
 	sizes := flags.String("pairs", "1,1000",
 		"comma-separated `counts` of pairs per round; overload and starved use\nthe last count")
 	flags.StringVar(&b.commit, "commit", "", "also measure this `commit`, alternating runs with the checkout")
 	flags.IntVar(&b.runs, "runs", 2,
-		"number of runs for price, steady and idle; overload and starved run\nonce, for the same total time")
+		"number of runs for each case, except that overload and starved run\nonce, for the same total time")
 	flags.DurationVar(&b.warmUp, "warmup", 8*time.Second, "warm-up time before each measurement")
 	flags.DurationVar(&b.duration, "duration", 15*time.Second, "length of each run, in whole seconds")
 	flags.DurationVar(&b.window, "window", time.Minute,
-		"for price and steady: replaces -duration, and should be whole minutes,\nbecause nodes catch up once a minute")
+		"for price, steady and large: replaces -duration, and should be whole minutes,\nbecause nodes catch up once a minute")
 	flags.DurationVar(&b.history, "history", config.Default().Archive, "for price and steady: how far back a full journal reaches")
 	flags.IntVar(&b.capacity, "carried", 0,
 		"for overload: the number of `networks` that one core can sustain\n(default: search for it)")
 	flags.IntVar(&b.loops, "loops", 2, "for starved: the number of busy loops on the core")
+	flags.IntVar(&b.large, "members", 16, "for large: the number of members")
 	if err := flags.Parse(arguments); err != nil {
 		return nil, fmt.Errorf("parse flags: %w", err)
 	}
@@ -122,7 +126,7 @@ func parseFlags(arguments []string, progress io.Writer) (*bench, error) {
 	b.cases = strings.Split(*only, ",")
 	for _, name := range b.cases {
 		if b.measurers()[name] == nil {
-			return nil, fmt.Errorf("-only: unknown case %q: want price, steady, idle, overload or starved", name)
+			return nil, fmt.Errorf("-only: unknown case %q: want price, steady, idle, overload, starved or large", name)
 		}
 	}
 	for text := range strings.SplitSeq(*sizes, ",") {
@@ -148,6 +152,10 @@ func (b *bench) checkLimits() error {
 		return errors.New("-warmup, -carried and -loops must not be negative")
 	case b.capacity > maxNetworks || b.loops > maxLoops:
 		return fmt.Errorf("-carried must be at most %d, and -loops at most %d", maxNetworks, maxLoops)
+	case b.large < members || b.large > consensus.MaxSigners:
+		return fmt.Errorf("-members must be from %d to %d", members, consensus.MaxSigners)
+	case slices.Contains(b.cases, "large") && b.window%largeRound != 0:
+		return fmt.Errorf("-window must be a multiple of %v for the large case", largeRound)
 	case slices.Contains(b.cases, "idle") && b.duration > idleRound/2:
 		return fmt.Errorf("-duration must be at most %v for the idle case", idleRound/2)
 	}

@@ -35,7 +35,7 @@ func each[R any](results []R, value func(R) float64) (values []float64) {
 }
 
 func printHeader(out io.Writer, versions []version) {
-	cells := []string{"Four members, quorum 3, 1 s rounds, no database writes"}
+	cells := []string{"By default four members and 1 s rounds; no database writes"}
 	for _, v := range versions {
 		cells = append(cells, v.name)
 	}

@@ -32,7 +32,7 @@ func parseCertificates(text string, pairs int) (list []certificate, err error) {
 	return list, nil
 }
 
-// tally summarizes the results of 1 s rounds. Each price is counted once, however many members have it.
+// tally summarizes the results of rounds. Each price is counted once, however many members have it.
 type tally struct {
 	rounds     int
 	complete   int // rounds in which every pair got a price
@@ -44,14 +44,14 @@ type tally struct {
 }
 
 // add tallies consecutive rounds of one network, beginning with the round that starts at first.
-func (t *tally) add(certificates []certificate, pairs int, first time.Time, rounds int) {
+func (t *tally) add(certificates []certificate, pairs int, first time.Time, interval time.Duration, rounds int) {
 	byStart := map[int64][]certificate{}
 	for _, c := range certificates {
 		byStart[c.start] = append(byStart[c.start], c)
 	}
 	gaps := make([]int, pairs)
 	for i := range rounds {
-		start := first.Add(time.Duration(i) * time.Second)
+		start := first.Add(time.Duration(i) * interval)
 		t.addRound(byStart[start.UnixMilli()], gaps)
 	}
 	t.unpriced = t.unpriced || slices.Contains(gaps, rounds)

@@ -48,7 +48,7 @@ func (r *result) measureCPU(ctx context.Context, f *fleet, duration time.Duratio
 
 // measureRounds adds the CPU time, traffic and prices of the rounds in the next window.
 func (r *result) measureRounds(ctx context.Context, f *fleet, duration time.Duration) error {
-	first := time.Now().Add(lead + time.Second).Truncate(time.Second)
+	first := time.Now().Add(lead + f.interval).Truncate(f.interval)
 	if err := wait(ctx, time.Until(first)-lead); err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (r *result) measureRounds(ctx context.Context, f *fleet, duration time.Dura
 		if err != nil {
 			return err
 		}
-		r.add(certificates, f.pairs, first, int(duration/time.Second))
+		r.add(certificates, f.pairs, first, f.interval, int(duration/f.interval))
 	}
 	return nil
 }

@@ -1,7 +1,7 @@
 // Command node is the process that test/cost measures: a complete node that reads prices from memory and
 // stores no rows. It runs until it is killed.
 //
-// Node 0 is the bootstrap node, and prints its address. Nodes 1 to 4 are the members, and print one line per
+// Node 0 is the bootstrap node, and prints its address. The others are the members, and print one line per
 // certificate: the round's start and the certificate's completion in Unix milliseconds, then one digit per
 // pair of the network, which is 1 if the certificate includes the pair.
 //
@@ -28,21 +28,20 @@ import (
 )
 
 const (
-	members  = 4
-	quorum   = 3
 	never    = 10 * time.Hour // longer than any measurement
 	variants = 8              // each pair cycles through this many prices, one per second
 )
 
 func main() {
 	number := flag.Int("number", 0, "node number; 0 is the bootstrap node")
+	members := flag.Int("members", 4, "size of the network; the quorum is over two thirds")
 	pairs := flag.Int("pairs", 1, "pairs per round")
 	interval := flag.Duration("interval", time.Second, "length of a round")
 	data := flag.String("data", "", "data directory")
 	bootstrap := flag.String("bootstrap", "", "address of the bootstrap node")
 	flag.Parse()
 
-	cfg := settings(*number, *pairs)
+	cfg := settings(*number, *members, *pairs)
 	cfg.FetchPriceInterval = *interval
 	cfg.DataDir = *data
 	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
@@ -60,14 +59,14 @@ func main() {
 	check(node.Serve(context.Background(), cfg, parts, "cost"))
 }
 
-func settings(number, pairs int) config.Config {
+func settings(number, members, pairs int) config.Config {
 	cfg := config.Default()
 	cfg.Network = "cost"
 	cfg.PrivateKey = key(number)
 	for i := range members {
 		cfg.Signers = append(cfg.Signers, key(i+1).Address())
 	}
-	cfg.MinimumSignerCount = quorum
+	cfg.MinimumSignerCount = 2*members/3 + 1
 	cfg.Pairs = make([]price.Pair, pairs)
 	for i := range cfg.Pairs {
 		cfg.Pairs[i] = price.Pair(fmt.Sprintf("P%04d-USD", i))
