@@ -68,7 +68,7 @@ type attempt struct {
 	finished  bool                             // the attempt has ended and quiet is final
 	quiet     []Quiet                          // sorted by pair
 
-	// Timestamps used by Pace.
+	// Timestamps used by Pace and Unfinished.
 	observed         time.Time // when this node observed
 	lastArrival      time.Time // when the latest observation was added
 	firstCertificate time.Time // when the first certificate was completed; zero until then

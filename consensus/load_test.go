@@ -288,8 +288,6 @@ func TestPaceReportsHowAnAttemptWent(t *testing.T) {
 	}
 }
 
-// If the last observation arrives after the certificate, its observer is slow or far away, and may depend on
-// forwarded messages.
 func TestObservationAfterCertificateIsNotSwift(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 4, 3)

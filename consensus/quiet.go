@@ -41,17 +41,8 @@ func (e *Engine) recordQuietPairs(t *attempt) {
 // supported and due (rule 4.8), and the pairs that are not due. A pair that is due but unsupported is in
 // neither list. Both lists are sorted.
 func (e *Engine) dueAndQuietPairs(t *attempt, observations []*Observation) (due []price.Pair, quiet []Quiet) {
-	own := t.held[e.self]
 	for pair, seen := range pricesByPair(observations, e.ledger.openPairs(t.Round)) {
-		// Rule 4.7: judge the pair by its median if that is supported, otherwise by this node's own price.
-		supported := e.policy.supported(seen, t.term.Quorum)
-		var current price.Price
-		if supported {
-			current = price.LowerMedian(seen)
-		} else if own != nil {
-			current, _ = own.Price(pair)
-		}
-
+		current, supported := e.currentPrice(t, pair, seen)
 		if !e.isDue(t.Round, pair, current) {
 			last, _ := e.ledger.lastPrice(pair)
 			quiet = append(quiet, Quiet{Pair: pair, Price: current, Quorum: supported, Last: last})
@@ -60,6 +51,18 @@ func (e *Engine) dueAndQuietPairs(t *attempt, observations []*Observation) (due 
 		}
 	}
 	return due, quiet
+}
+
+// currentPrice returns the price to judge a pair by: its median if that is supported, and otherwise this node's own
+// price, if any (rule 4.7).
+func (e *Engine) currentPrice(t *attempt, pair price.Pair, seen []price.Price) (current price.Price, supported bool) {
+	if e.policy.supported(seen, t.term.Quorum) {
+		return price.LowerMedian(seen), true
+	}
+	if own := t.held[e.self]; own != nil {
+		current, _ = own.Price(pair)
+	}
+	return current, false
 }
 
 func (e *Engine) isDue(round Round, pair price.Pair, current price.Price) bool {

@@ -133,6 +133,14 @@ func (l *limiter) score(id peer.ID, now time.Time) float64 {
 	return 0
 }
 
+// HeardSince reports whether a peer has sent gossip since t, which shows that its connection worked.
+func (n *Network) HeardSince(id peer.ID, t time.Time) bool {
+	n.limiter.mu.Lock()
+	defer n.limiter.mu.Unlock()
+	u, known := n.limiter.usages.Peek(id)
+	return known && !u.bytes.at.Before(t)
+}
+
 func invalidLimit() rateLimit {
 	return rateLimit{rate: 1 / invalidDecay.Seconds(), burst: maxInvalid - 1}
 }

@@ -100,16 +100,22 @@ func admission(env environment, addresses addressCache) func(peer.ID) bool {
 		isPeer := func(info peer.AddrInfo) bool { return info.ID == id }
 		return env.policy.Admits(addresses.of(id), now) || slices.Contains(env.cfg.AllowedPeers, id) ||
 			slices.ContainsFunc(env.cfg.BootstrapAddr, isPeer) &&
-				slices.ContainsFunc(BootstrapNodes(env.cfg.BootstrapAddr, env.policy, now), isPeer)
+				slices.ContainsFunc(bootstrapNodes(env.cfg.BootstrapAddr, &env.policy, now, addresses.of), isPeer)
 	}
 }
 
 // BootstrapNodes returns the entries of GP_BOOTSTRAPADDR that a node uses. Where members serve as bootstrap
 // nodes, former members are dropped, so that removing one from the roster disconnects it without a restart.
 func BootstrapNodes(listed []peer.AddrInfo, policy consensus.Policy, now time.Time) (used []peer.AddrInfo) {
+	return bootstrapNodes(listed, &policy, now, addressOf)
+}
+
+func bootstrapNodes(
+	listed []peer.AddrInfo, policy *consensus.Policy, now time.Time, addressOf func(peer.ID) signing.Address,
+) (used []peer.AddrInfo) {
 	hasMember := false
 	for _, info := range listed {
-		address, _ := PeerAddress(info.ID) // zero is not in any roster
+		address := addressOf(info.ID)
 		hasMember = hasMember || policy.Admits(address, now)
 		if policy.LeaveRound(address, now) == 0 {
 			used = append(used, info)
@@ -147,6 +153,9 @@ func (l *link) TopicPeers() []peer.ID {
 // AddressOf returns a peer's signer address, or zero if it has none.
 func (l *link) AddressOf(id peer.ID) signing.Address { return l.addresses.of(id) }
 
+// HeardSince reports whether anything has arrived from a peer since t.
+func (l *link) HeardSince(id peer.ID, t time.Time) bool { return l.network.HeardSince(id, t) }
+
 // Request sends a request to one of a peer's services, and returns the response.
 func (l *link) Request(ctx context.Context, id peer.ID, protocol string, request []byte) ([]byte, error) {
 	return l.network.Request(ctx, id, protocol, request)
@@ -172,8 +181,14 @@ type addressCache struct {
 func (c addressCache) of(id peer.ID) signing.Address {
 	address, known := c.Get(id)
 	if !known {
-		address, _ = PeerAddress(id)
+		address = addressOf(id)
 		c.Add(id, address)
 	}
+	return address
+}
+
+// addressOf returns the signer address for a peer ID, or zero, which is in no roster.
+func addressOf(id peer.ID) signing.Address {
+	address, _ := PeerAddress(id)
 	return address
 }

@@ -34,15 +34,13 @@ const (
 func roundTopics(env environment, m memory) []gossip.TopicConfig {
 	deliverTo := func(receive func(time.Time, []byte) error) gossip.Validator {
 		return func(data []byte) error {
-			shouldForward := m.forwarding.Admit()
 			began := time.Now()
 			if err := receive(env.now(), data); err != nil {
 				return blameSender(err)
 			}
 			// Rule 6.1: only accepted messages count as load. Otherwise any peer could make this node busy.
 			m.gauge.AddSince(began)
-			global.Notify(m.engineChanged)
-			if !shouldForward() {
+			if !m.forwarding.Admit() { // wakes the signer
 				return gossip.ErrNoRelay
 			}
 			return nil
@@ -104,8 +102,19 @@ func heartbeatTopic(env environment, heard *members.Members) gossip.TopicConfig 
 			size := heartbeatBytes + heartbeatBytesPerMember*senders
 			return gossip.Limit{Messages: messages, Bytes: int64(messages * size), Every: heard.Interval()}
 		},
-		Validate: func(data []byte) error { return blameSender(heard.Receive(env.now(), data)) },
+		Validate: func(data []byte) error { return receiveHeartbeat(env, heard, data) },
 	}
+}
+
+// receiveHeartbeat records a status heartbeat, and returns nil if it should be forwarded (rules 5.3 and 8.7).
+func receiveHeartbeat(env environment, heard *members.Members, data []byte) error {
+	if err := heard.Receive(env.now(), data); err != nil {
+		return blameSender(err)
+	}
+	if _, all := heard.SaidHearsAll(); all {
+		return gossip.ErrNoRelay
+	}
+	return nil
 }
 
 // blameSender marks a rejected message as invalid, so that gossip penalizes its sender. Other errors are

@@ -41,6 +41,12 @@ func (n *Node) completeSnapshot(s *health.Snapshot) {
 	}
 }
 
+// reportChanges sends a status heartbeat if the other members must know of a change before the next one is due.
+func (n *Node) reportChanges(failing []health.Check) {
+	n.reportFitness(failing)
+	n.heartbeater.checkHearing(n.link.connected())
+}
+
 // signingChecks are the checks that fail because of the node's own inability to sign.
 var signingChecks = []string{"signer", "clock", "price", "journal"}
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/health"
@@ -90,6 +91,13 @@ func sharedSettings(cfg config.Config) map[string]string {
 // setBlockedBy tells the other members at once if this node has become able or unable to sign.
 func (h *heartbeater) setBlockedBy(name string) {
 	if before := h.blockedBy.Swap(name); before != nil && before != name {
+		global.Notify(h.wake)
+	}
+}
+
+// checkHearing tells the other members at once if this node has started or stopped to need their copies (rule 5.2).
+func (h *heartbeater) checkHearing(peers []signing.Address) {
+	if said, _ := h.members.SaidHearsAll(); said != h.members.HearsAll(h.now(), peers) {
 		global.Notify(h.wake)
 	}
 }

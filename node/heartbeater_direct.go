@@ -49,9 +49,9 @@ func (d *directDelivery) service() gossip.ServeConfig {
 
 // serve records a heartbeat, and responds with that of another node that has the same key, if there is one.
 func (d *directDelivery) serve(_ context.Context, _ peer.ID, heartbeat []byte) ([]byte, error) {
-	err := d.members.Receive(d.now(), heartbeat)
-	if errors.Is(err, consensus.ErrRejected) {
-		return nil, blameSender(err)
+	err := receiveHeartbeat(d.environment, d.members, heartbeat)
+	if errors.Is(err, gossip.ErrInvalid) {
+		return nil, err
 	}
 	if err == nil {
 		select {

@@ -169,6 +169,8 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	syncer := newSyncer(env, memory, link, stores.journal, keeper)
 	series := store.NewSeries(stores.prices, cfg.Network, store.PaceOf(&env.policy), env.now)
 	source := openSource(ctx, env, memory, series, parts.Source, opened)
+	heartbeater := newHeartbeater(env, memory, link, writer, direct, parts.Version)
+	loadControl := newLoadControl(env, memory, link, syncer, heartbeater)
 	return &Node{
 		environment: env,
 		stores:      stores,
@@ -178,14 +180,14 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		opened:      opened,
 		listedPairs: listPairs(cfg, parts.PairOrder),
 		series:      series,
-		observer:    newObserver(env, memory, link, source, syncer, announcer),
-		signer:      newSigner(env, memory, link, keeper, announcer),
+		observer:    newObserver(env, memory, link, source, loadControl, announcer),
+		signer:      newSigner(env, memory, link, keeper, loadControl, announcer),
 		keeper:      keeper,
 		writer:      writer,
 		syncer:      syncer,
 		gaps:        newGapFinder(env, stores, syncer),
 		reconciler:  newRosterReconciler(env, memory, stores.journal, keeper, syncer),
-		heartbeater: newHeartbeater(env, memory, link, writer, direct, parts.Version),
+		heartbeater: heartbeater,
 		janitor:     newJanitor(env, stores, link),
 		monitor:     &monitor{environment: env, link: link, members: memory.members, verdicts: verdicts},
 	}, nil
@@ -252,7 +254,7 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() { n.watchRoster(ctx, n.applyRoster) })
 	running.Go(func() { n.heartbeater.Run(ctx) })
 	running.Go(func() { n.janitor.Run(ctx) })
-	running.Go(func() { n.monitor.Run(ctx, n.reportFitness) })
+	running.Go(func() { n.monitor.Run(ctx, n.reportChanges) })
 	running.Go(func() { n.confirmStart(ctx) })
 	err := n.link.network.Run(ctx)
 	running.Wait()

@@ -48,7 +48,7 @@ const (
 	retrySigning = 5 * time.Second
 )
 
-func newObserver(env environment, m memory, l *link, source Source, s *catchup.Syncer, a *announcer) *observer {
+func newObserver(env environment, m memory, l *link, source Source, c *loadControl, a *announcer) *observer {
 	return &observer{
 		environment:   env,
 		source:        source,
@@ -56,9 +56,9 @@ func newObserver(env environment, m memory, l *link, source Source, s *catchup.S
 		engineChanged: m.engineChanged,
 		history:       m.history,
 		gauge:         m.gauge,
-		loadControl:   newLoadControl(env, m, l, s),
+		loadControl:   c,
 		link:          l,
-		syncer:        s,
+		syncer:        c.syncer,
 		announcer:     a,
 		untested:      env.policy.Pairs,
 	}

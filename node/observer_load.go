@@ -1,28 +1,35 @@
 package node
 
 import (
+	"sync/atomic"
+	"time"
+
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// loadControl adjusts each attempt based on the previous one: how many pairs the machine can handle, and whether
-// peers need messages forwarded to them. The observer drives it.
+// loadControl limits a node's work: how many pairs it observes, and which messages it forwards. The observer tells it
+// when attempts begin and end, and the signer calls decideForwarding.
 type loadControl struct {
 	environment
-	engine     *consensus.Engine
-	gauge      *load.Gauge
-	forwarding *forwarding.Gate
-	members    *members.Members
-	link       *link
-	syncer     *catchup.Syncer
+	engine      *consensus.Engine
+	gauge       *load.Gauge
+	forwarding  *forwarding.Gate
+	members     *members.Members
+	link        *link
+	syncer      *catchup.Syncer
+	heartbeater *heartbeater
+	wakeSigner  chan struct{}
 
-	peers int // topic peers at the start of the current attempt
+	peers    int         // topic peers at the start of the current attempt
+	shedding atomic.Bool // see forwarding.Facts
 }
 
-func newLoadControl(env environment, m memory, l *link, s *catchup.Syncer) *loadControl {
+func newLoadControl(env environment, m memory, l *link, s *catchup.Syncer, h *heartbeater) *loadControl {
 	return &loadControl{
 		environment: env,
 		engine:      m.engine,
@@ -31,16 +38,37 @@ func newLoadControl(env environment, m memory, l *link, s *catchup.Syncer) *load
 		members:     m.members,
 		link:        l,
 		syncer:      s,
+		heartbeater: h,
+		wakeSigner:  m.engineChanged,
 	}
 }
 
 func (c *loadControl) beginAttempt() {
 	peers := c.link.connected()
 	c.peers = len(peers)
-	c.forwarding.BeginAttempt(forwarding.State{
-		Connected: c.members.AllConnected(c.now(), peers),
-		Busy:      c.gauge.Reading().Load.Busy,
+	c.heartbeater.checkHearing(peers)
+	shedding := c.gauge.Reading().Load.Busy && c.members.AllConnected(c.now(), peers)
+	if c.shedding.Swap(shedding) != shedding {
+		global.Notify(c.wakeSigner)
+	}
+}
+
+// decideForwarding applies section 5. It returns how long the decision stands if no message arrives.
+func (c *loadControl) decideForwarding() time.Duration {
+	var f forwarding.Facts
+	d := c.forwarding.Decide(func() forwarding.Facts {
+		f.Now, f.Shedding = c.now(), c.shedding.Load()
+		f.Progress, f.Unfinished = c.engine.Unfinished(f.Now)
+		_, f.AllHearAll = c.members.SaidHearsAll()
+		return f
 	})
+	if d.Ask {
+		c.syncer.RequestOverdue(f.Progress.Attempt.Round, f.Now.Sub(f.Progress.Start))
+	}
+	if d.Next.IsZero() {
+		return longestWait
+	}
+	return d.Next.Sub(f.Now)
 }
 
 // endAttempt evaluates a finished attempt. fetch is nil if the node fetched no prices in it.
@@ -50,7 +78,6 @@ func (c *loadControl) endAttempt(attempt consensus.Attempt, fetch *fetchResult) 
 	var pace consensus.Pace
 	if fetch != nil {
 		pace = c.engine.Pace(attempt)
-		c.forwarding.EndAttempt(pace.Swift)
 		timing.Counts = len(fetch.quotes) > 0 && c.peers+1 >= c.policy.In(attempt.Round).Quorum
 		timing.Fetching = fetch.took
 		timing.Took = pace.Took

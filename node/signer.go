@@ -21,18 +21,20 @@ type signer struct {
 	engineChanged <-chan struct{} // signaled after this node's observation and after each accepted message
 	gauge         *load.Gauge
 	forwarding    *forwarding.Gate
+	loadControl   *loadControl
 	link          *link
 	keeper        *keeper
 	announcer     *announcer
 }
 
-func newSigner(env environment, m memory, l *link, k *keeper, a *announcer) *signer {
+func newSigner(env environment, m memory, l *link, k *keeper, c *loadControl, a *announcer) *signer {
 	return &signer{
 		environment:   env,
 		engine:        m.engine,
 		engineChanged: m.engineChanged,
 		gauge:         m.gauge,
 		forwarding:    m.forwarding,
+		loadControl:   c,
 		link:          l,
 		keeper:        k,
 		announcer:     a,
@@ -41,10 +43,10 @@ func newSigner(env environment, m memory, l *link, k *keeper, a *announcer) *sig
 
 // Run steps the engine after each change and at each deadline that the engine sets, until ctx is canceled.
 func (s *signer) Run(ctx context.Context) {
-	defer s.forwarding.Close()
+	defer s.forwarding.Open()
 	for ctx.Err() == nil {
 		idle := s.step(ctx)
-		idle = s.forwarding.ReleaseOverdue(idle)
+		idle = min(idle, s.loadControl.decideForwarding())
 		select {
 		case <-ctx.Done():
 		case <-s.engineChanged:
@@ -68,9 +70,6 @@ func (s *signer) step(ctx context.Context) (idle time.Duration) {
 	}
 	for _, attestation := range step.Attestations {
 		s.link.publish(ctx, attestationMessage, attestation)
-	}
-	if len(step.Certificates) > 0 {
-		s.forwarding.Certified()
 	}
 	s.keeper.enqueue(step.Certificates)
 	s.announcer.announceEnded(step.Ended)

@@ -4,7 +4,7 @@
 # usage: scripts/bench.sh cost [FLAG...]
 #          CPU, traffic and latency per signed price, and throughput under overload. -h lists the flags.
 #        scripts/bench.sh members [-members 4,16,31] [-seeds 3] [-only SCENARIO]
-#          Traffic, CPU, delivery and delay by network size, compared with release 6837c82. The scenarios are idle,
+#          Traffic, CPU, delivery and delay by network size, compared with release 4e40a08. The scenarios are idle,
 #          healthy, "third down", "5% loss", "half cut" and "behind NAT". It takes about 25 minutes.
 #        scripts/bench.sh age [PATTERN]
 #          Cost of signing, a restart, a backlog, the status page and a mirror, with ten times the history.
@@ -73,6 +73,7 @@
 # cost    The quorum is three, and rounds last a second. Each node has a full journal in memory: 48 hours of generated
 #         certificates. Each one-minute run includes a certificate sync. Traffic is TCP payload. "-only steady" runs
 #         networks with new and full journals at the same time, and compares their CPU time.
+#         "-only large" runs 16 members with new journals, a quorum of 11, 20 pairs and 15-second rounds.
 # members Complete nodes run in virtual time, with QUIC on 20 Mbit/s links, one SQLite database and a quorum of over
 #         two thirds. They start within a few seconds, and find each other through the first one. Each seed measures
 #         one minute, and its fault begins a second before the first round. A chain through all members is never cut.

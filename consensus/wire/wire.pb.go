@@ -326,6 +326,7 @@ type Status struct {
 	Protocols     []uint32               `protobuf:"varint,11,rep,packed,name=protocols,proto3" json:"protocols,omitempty"`                                                                // supported protocol versions; empty means only version 2
 	Roster        *RosterSummary         `protobuf:"bytes,12,opt,name=roster,proto3" json:"roster,omitempty"`                                                                              // set only if GP_SIGNERS names a file
 	BlockedBy     string                 `protobuf:"bytes,13,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`                                                       // the name of a failing health check that keeps the node from signing
+	HearsAll      bool                   `protobuf:"varint,14,opt,name=hears_all,json=hearsAll,proto3" json:"hears_all,omitempty"`                                                         // the node hears every member directly, and asks for overdue certificates
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -449,6 +450,13 @@ func (x *Status) GetBlockedBy() string {
 		return x.BlockedBy
 	}
 	return ""
+}
+
+func (x *Status) GetHearsAll() bool {
+	if x != nil {
+		return x.HearsAll
+	}
+	return false
 }
 
 // RosterSummary summarizes a dated roster. Rounds are in Unix seconds, and 0 means that there is no such
@@ -702,7 +710,7 @@ const file_consensus_wire_wire_proto_rawDesc = "" +
 	"\x06signer\x18\x01 \x01(\fR\x06signer\x12\x14\n" +
 	"\x05clock\x18\x02 \x01(\x04R\x05clock\x12\x16\n" +
 	"\x06status\x18\x03 \x01(\fR\x06status\x12\x1c\n" +
-	"\tsignature\x18\x04 \x01(\fR\tsignature\"\xea\x03\n" +
+	"\tsignature\x18\x04 \x01(\fR\tsignature\"\x87\x04\n" +
 	"\x06Status\x12\x14\n" +
 	"\x05start\x18\x01 \x01(\x04R\x05start\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12@\n" +
@@ -718,7 +726,8 @@ const file_consensus_wire_wire_proto_rawDesc = "" +
 	"\tprotocols\x18\v \x03(\rR\tprotocols\x125\n" +
 	"\x06roster\x18\f \x01(\v2\x1d.gossipprice.v2.RosterSummaryR\x06roster\x12\x1d\n" +
 	"\n" +
-	"blocked_by\x18\r \x01(\tR\tblockedBy\x1a;\n" +
+	"blocked_by\x18\r \x01(\tR\tblockedBy\x12\x1b\n" +
+	"\thears_all\x18\x0e \x01(\bR\bhearsAll\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb0\x01\n" +

@@ -40,6 +40,7 @@ type Own struct {
 func (m *Members) Heartbeat(now time.Time, key signing.Key, own *Own) ([]byte, error) {
 	term := m.policy.At(now)
 	status := own.status(term.Members)
+	status.HearsAll = m.HearsAll(now, own.Connected)
 	status.Roster = m.summarizeRoster(now)
 	if status.GetRoster() != nil {
 		// Rule 9.4: report the current round's GP_SIGNERS and GP_MINIMUMSIGNERCOUNT.

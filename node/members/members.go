@@ -3,8 +3,8 @@
 //
 // heartbeat.go creates and receives heartbeats. The other files derive state from each member's latest
 // heartbeat: whose turn it is to write to the database (store.go), member status (network.go), clocks (clock.go),
-// roster agreement (rosters.go), keys that are in use twice (duplicates.go), network problems (problems.go) and
-// who would take part in the coming rounds (margin_doubts.go).
+// roster agreement (rosters.go), keys that are in use twice (duplicates.go), network problems (problems.go),
+// who would take part in the coming rounds (margin_doubts.go), and whether anyone needs forwarded messages (mesh.go).
 package members
 
 import (

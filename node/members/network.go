@@ -2,6 +2,7 @@ package members
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
@@ -117,8 +118,9 @@ func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 	rosters := m.countVotes(now)
 	names := m.policy.Members().Names()
 	m.noteConnections(now, connected)
-	var list []Member
-	for _, a := range m.addresses(rosters.term) {
+	addresses := m.addresses(rosters.term)
+	list := slices.Grow([]Member(nil), len(addresses))
+	for _, a := range addresses {
 		member := m.describeMember(now, rosters, a, slices.Contains(connected, a))
 		member.Name = names[a]
 		list = append(list, member)
@@ -206,8 +208,8 @@ func (m *Members) lastHeartbeat(a signing.Address) *heartbeat {
 // decodeLinks decodes a status's connection bits and observation counts. Both results are empty if the sender
 // has a different roster, because its indexes then refer to different members.
 func (m *Members) decodeLinks(status *wire.Status, rosters *vote) (connectedTo, received []int) {
-	connectedTo = []int{}
-	received = []int{}
+	connectedTo = make([]int, 0, len(rosters.term.Members))
+	received = make([]int, 0, len(rosters.term.Members))
 	if m.own == nil || !rosters.listsSameMembers(status) {
 		return connectedTo, received
 	}
@@ -335,18 +337,24 @@ func (m *Members) compareClocks(now time.Time) Clock {
 // receiver's index in Members to the observations it receives per round, and most is the median rate. Members
 // without recent data are omitted.
 func (n *Network) Reception(from int) (rates map[int]float64, most float64) {
-	rates = map[int]float64{}
-	for to := range n.Members {
-		m := &n.Members[to]
-		hasData := m.Alive && m.Rounds > 0 && from < len(m.Received)
-		if to != from && hasData {
-			rates[to] = float64(m.Received[from]) / float64(m.Rounds)
-		}
-	}
+	rates = maps.Collect(n.receptionRates(from))
 	if len(rates) > 0 {
 		most = slices.Sorted(maps.Values(rates))[len(rates)/2]
 	}
 	return rates, most
+}
+
+// receptionRates yields the rates of Reception, in the order of Members.
+func (n *Network) receptionRates(from int) iter.Seq2[int, float64] {
+	return func(yield func(int, float64) bool) {
+		for to := range n.Members {
+			m := &n.Members[to]
+			hasData := m.Alive && m.Rounds > 0 && from < len(m.Received)
+			if to != from && hasData && !yield(to, float64(m.Received[from])/float64(m.Rounds)) {
+				return
+			}
+		}
+	}
 }
 
 // OtherProtocol returns a member's protocol version if it has none in common with this node. It returns 0 if
@@ -366,25 +374,4 @@ func (n *Network) OtherProtocol(a signing.Address) uint32 {
 		return 0
 	}
 	return theirs[0]
-}
-
-// AllConnected reports whether the network is a full mesh: this node's peers are exactly the other members,
-// and each of them reports a connection to all the others (rule 5.2). peers lists every peer on this node's
-// topics.
-func (m *Members) AllConnected(now time.Time, peers []signing.Address) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	rosters := m.countVotes(now)
-	others := len(rosters.term.Members) - 1
-	if rosters.term.Open || !rosters.term.Has(m.self) || len(peers) != others {
-		return false
-	}
-	return !slices.ContainsFunc(peers, func(peer signing.Address) bool {
-		h := m.heard[peer]
-		if h == nil || !rosters.term.Has(peer) || !m.alive(now, h) {
-			return true
-		}
-		connectedTo, _ := m.decodeLinks(h.Status, rosters)
-		return len(connectedTo) < others
-	})
 }

@@ -262,6 +262,12 @@ func (p *Process) Cut(cut bool) {
 	p.link.Cut(cut)
 }
 
+// CutFrom is like Cut, but affects only the connections between two running processes.
+func (p *Process) CutFrom(other *Process, cut bool) {
+	p.link.cut(other.PID(), cut)
+	other.link.cut(p.PID(), cut)
+}
+
 // Get sends a GET request to the node's API. It returns the body and whether the status was 200.
 func (p *Process) Get(path string) (string, bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)

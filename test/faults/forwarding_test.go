@@ -26,6 +26,9 @@ func startQuickRounds(n *simulation.Network) {
 // duplicates returns the total number of duplicate messages that the nodes have received.
 func duplicates(n *simulation.Network) (sum int) {
 	for _, node := range n.Nodes {
+		if node.Metrics == nil { // it is faulty, or has never run
+			continue
+		}
 		families, err := node.Metrics.Gather()
 		if err != nil {
 			n.T.Fatal(err)
@@ -41,8 +44,8 @@ func duplicates(n *simulation.Network) (sum int) {
 	return sum
 }
 
-// Nodes skip forwarding only if all peers are nearby members that are directly connected to each other. Forwarding
-// shows up as duplicate messages.
+// Nodes skip forwarding only if all peers are members that are directly connected to each other, and rounds don't
+// stall. Forwarding shows up as duplicate messages.
 func TestMessagesAreForwardedOnlyWhenUseful(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	skip.UnlessSlow(t)
 	near := func(n *simulation.Network) { n.Links.Near() }
@@ -51,7 +54,7 @@ func TestMessagesAreForwardedOnlyWhenUseful(t *testing.T) { //nolint:paralleltes
 		copies bool
 	}{
 		"near":           {near, false},
-		"across regions": {func(*simulation.Network) {}, true},
+		"across regions": {func(*simulation.Network) {}, true}, // a one-second round stalls
 		"near, with a non-member peer": {func(n *simulation.Network) {
 			near(n)
 			n.CountMessages()

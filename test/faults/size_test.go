@@ -17,6 +17,7 @@ func smallOrFull[T any](small, full T) T {
 
 func sizes() []size              { return smallOrFull([]size{{4, 1}}, []size{{4, 12}, {7, 6}, {16, 3}}) }
 func sharedDatabaseSizes() []int { return smallOrFull([]int{4}, []int{4, 16, 64}) }
+func holdingSizes() []int        { return smallOrFull([]int{4}, []int{4, 7}) }
 func seeds() uint64              { return smallOrFull[uint64](3, 30) }
 func offsets() int               { return smallOrFull(1, 6) }
 func volatileRounds() int        { return smallOrFull(20, 300) }

@@ -25,6 +25,7 @@ func TestStallingProposerCostsNoRound(t *testing.T) { //nolint:paralleltest // s
 				n.Settings.FetchPriceInterval = c.interval
 				faulty := n.Nodes[3]
 				faulty.Behaviour = simulation.Stalling
+				faulty.Claims = claimToHearAll
 				for _, node := range n.Nodes {
 					node.PerPrice.Store(int64(c.work))
 				}

@@ -16,13 +16,15 @@ import (
 	"time"
 )
 
-// The targets, which compare the checkout with a release that has gossipsub's default meshes.
+// The targets, which compare the checkout with a release that forwards every message across regions.
 const (
-	baseline       = "6837c82"
-	largest        = 31
-	maxHealthySent = 0.85 // of the baseline's bytes, in the largest network
-	minDelivered   = 0.99 // in the largest network; the percentiles omit the rest
-	maxHalfCutP95  = 1500 * time.Millisecond
+	baseline        = "4e40a08"
+	largest         = 31
+	large           = 16                     // the smallest size that maxHealthySent applies to
+	maxHealthySent  = 1.0 / 3                // of the baseline's bytes
+	minDelivered    = 0.99                   // in the largest network; the percentiles omit the rest
+	maxHealthyDelay = 250 * time.Millisecond // added to the baseline's 95th percentile
+	maxFaultyP95    = 2 * time.Second
 )
 
 var (
@@ -133,17 +135,18 @@ func checkTargets(t *testing.T, size int, s scenario, before, after result) {
 	if len(after.Delays) < len(before.Delays) {
 		t.Errorf("%s: %d deliveries, want at least the baseline's %d", name, len(after.Delays), len(before.Delays))
 	}
-	if size != largest {
-		return
-	}
-	if float64(len(after.Delays)) < minDelivered*float64(after.Due) {
+	if size == largest && float64(len(after.Delays)) < minDelivered*float64(after.Due) {
 		t.Errorf("%s: %d of %d deliveries, want at least %.0f%%", name, len(after.Delays), after.Due, 100*minDelivered)
 	}
-	if ratio := after.meanSent() / before.meanSent(); s.name == "healthy" && ratio > maxHealthySent {
+	if ratio := after.meanSent() / before.meanSent(); s.name == "healthy" && size >= large && ratio > maxHealthySent {
 		t.Errorf("%s: sent %.2f of the baseline's bytes, want at most %.2f", name, ratio, maxHealthySent)
 	}
-	if s.name == "half cut" && after.delay(95) > maxHalfCutP95 {
-		t.Errorf("%s: the 95th percentile is %v, want at most %v", name, after.delay(95), maxHalfCutP95)
+	limit := maxFaultyP95
+	if s.fault == nil {
+		limit = before.delay(95) + maxHealthyDelay
+	}
+	if after.delay(95) > limit {
+		t.Errorf("%s: the 95th percentile is %v, want at most %v", name, after.delay(95), limit)
 	}
 }
 

@@ -37,6 +37,9 @@ const (
 	// needs a network of four, in which it is the last node.
 	Stalling
 	Lying // sends only status heartbeats, every 5 s, after passing them to Node.Claims
+	// Withholding follows the protocol, but sends node 0 nothing except status heartbeats. It has the same place in
+	// the network as Stalling.
+	Withholding
 )
 
 // faultyNode is a Byzantine member, which sends well-formed messages but violates the protocol. It has two
@@ -58,7 +61,7 @@ func (n *Network) startFaulty(member *Node) (stop func() error) {
 		Node: member, forge: forge.New(n.T, n.Settings.Network), engine: consensus.NewEngine(n.Policy(), member.key),
 		sides: make([]*gossip.Network, 2), ready: make(chan struct{}, 1),
 	}
-	sendsHeartbeats := f.Behaviour == Stalling || f.Behaviour == Lying
+	sendsHeartbeats := f.Behaviour == Stalling || f.Behaviour == Lying || f.Behaviour == Withholding
 	if sendsHeartbeats {
 		f.sides = make([]*gossip.Network, len(n.Nodes)-1)
 	}
@@ -126,7 +129,9 @@ func (f *faultyNode) publish(side int, kind string, data []byte) {
 
 func (f *faultyNode) publishToAll(kind string, data []byte) {
 	for side := range f.sides {
-		f.publish(side, kind, data)
+		if f.Behaviour != Withholding || side > 0 || kind == "heartbeats" {
+			f.publish(side, kind, data)
+		}
 	}
 }
 
@@ -148,7 +153,7 @@ func (f *faultyNode) observe(ctx context.Context) {
 
 func (f *faultyNode) step(ctx context.Context) {
 	for ctx.Err() == nil {
-		s, err := f.engine.Step(f.Now(), false)
+		s, err := f.engine.Step(f.Now(), f.Behaviour == Withholding)
 		if err != nil {
 			f.network.T.Error(err)
 		}
@@ -160,6 +165,12 @@ func (f *faultyNode) step(ctx context.Context) {
 			if f.Behaviour == Stalling {
 				f.stall(ctx, data)
 			}
+			if f.Behaviour == Withholding {
+				f.publishToAll("reports", data)
+			}
+		}
+		for _, data := range s.Attestations {
+			f.publishToAll("attestations", data)
 		}
 		wait := time.Minute
 		if !s.Next.IsZero() {

@@ -36,7 +36,7 @@ type Node struct {
 	Metrics    *prometheus.Registry
 	// Overrides edit the network's settings for this node, each time it starts.
 	Overrides []func(*config.Config)
-	// Claims edits each status heartbeat of a Lying node.
+	// Claims edits each status heartbeat of a faulty node.
 	Claims func(*wire.Status)
 	// MoveKey, if set, returns the remote key that the node signs with instead of its local one.
 	MoveKey func(local signing.Key) (signing.Key, error)

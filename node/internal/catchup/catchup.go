@@ -29,6 +29,8 @@ type Peers interface {
 	TopicPeers() []peer.ID
 	// AddressOf returns a peer's signer address, or zero if it has none.
 	AddressOf(id peer.ID) signing.Address
+	// HeardSince reports whether anything has arrived from a peer since t.
+	HeardSince(id peer.ID, t time.Time) bool
 	// Request sends a request to one of a peer's services, and returns the response.
 	Request(ctx context.Context, id peer.ID, protocol string, request []byte) ([]byte, error)
 	// Penalize lowers the score of a peer that sent an invalid response.
@@ -67,9 +69,10 @@ type Config struct {
 // Syncer fetches missed certificates from peers and hands them to the keeper. It is safe for concurrent use.
 type Syncer struct {
 	Config
-	missed        chan missedRound // capacity 1
-	syncRequested atomic.Bool      // set by SyncAllSoon
-	busy          sync.Map         // the peers that are reserved
+	missed        chan missedRound  // capacity 1
+	overdue       chan overdueRound // capacity 1
+	syncRequested atomic.Bool       // set by SyncAllSoon
+	busy          sync.Map          // the peers that are reserved
 
 	compared    atomic.Pointer[comparisons]
 	unconfirmed atomic.Uint64 // the oldest round that ConfirmSoon was called for, or 0
@@ -94,7 +97,7 @@ const (
 
 // New returns a Syncer. Call Run to start it.
 func New(cfg Config) *Syncer {
-	s := &Syncer{Config: cfg, missed: make(chan missedRound, 1)}
+	s := &Syncer{Config: cfg, missed: make(chan missedRound, 1), overdue: make(chan overdueRound, 1)}
 	s.compared.Store(newComparisons(cfg.Since))
 	return s
 }
@@ -109,6 +112,7 @@ func (s *Syncer) Run(ctx context.Context) {
 	var requests sync.WaitGroup
 	defer requests.Wait()
 	requests.Go(func() { s.fetchMissed(ctx) })
+	requests.Go(func() { s.fetchOverdue(ctx) })
 	newcomers := rate.NewLimiter(rate.Every(syncInterval/syncPeers), syncPeers)
 	lastSync, page := time.Now(), 0
 	var lastWitnesses time.Time
@@ -166,39 +170,6 @@ type comparison struct {
 func newComparisons(otherwise consensus.Round) *comparisons {
 	byPeer, _ := lru.New[peer.ID, comparison](maxCompared) // only fails for a size below 1
 	return &comparisons{byPeer: byPeer, otherwise: otherwise}
-}
-
-// missedRound is a round that ended without a certificate.
-type missedRound struct {
-	round     consensus.Round
-	peerCount int // how many peers to query
-}
-
-// RequestMissed queues a request for a round that ended without a certificate, unless one is already queued.
-// Peers may have the certificate without having forwarded its messages.
-func (s *Syncer) RequestMissed(round consensus.Round, load consensus.Load) {
-	missed := missedRound{round: round, peerCount: syncPeersAfterMiss}
-	if load.LeavesOut(len(s.Policy.Pairs)) { // three requests would delay the next round too
-		missed.peerCount = syncPeersOverloaded
-	}
-	select {
-	case s.missed <- missed:
-	default:
-	}
-}
-
-// fetchMissed serves the queue of RequestMissed until ctx is canceled.
-func (s *Syncer) fetchMissed(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case missed := <-s.missed:
-			fetchCtx, cancel := context.WithTimeout(ctx, s.Policy.Interval/2)
-			s.fetchRoundFrom(fetchCtx, missed.round, missed.peerCount)
-			cancel()
-		}
-	}
 }
 
 // SyncAllSoon makes Run forget its earlier catch-ups, and query two peers in its next pass.
@@ -336,26 +307,4 @@ func (s *Syncer) renewWitness(
 		return further, fetched
 	}
 	return last.From, fetched
-}
-
-// FetchRound requests one round's certificates from two peers, and waits until they respond or ctx is done.
-// It skips busy peers, because waiting for them would delay the node's observation.
-func (s *Syncer) FetchRound(ctx context.Context, round consensus.Round) {
-	s.fetchRoundFrom(ctx, round, syncPeers)
-}
-
-// fetchRoundFrom is FetchRound for count peers.
-func (s *Syncer) fetchRoundFrom(ctx context.Context, round consensus.Round, count int) {
-	var requests sync.WaitGroup
-	peers := s.syncCandidates()
-	for _, id := range peers[:min(count, len(peers))] {
-		if !s.reserve(id) {
-			continue
-		}
-		requests.Go(func() {
-			defer s.release(id)
-			s.syncWithPeer(ctx, id, &s.Policy, round, round)
-		})
-	}
-	requests.Wait()
 }

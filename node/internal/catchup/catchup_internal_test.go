@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -113,6 +114,52 @@ func TestMissedRoundIsRequestedFromThreeMembers(t *testing.T) {
 		if requests != 3 || outsider.requests.Load() != 0 {
 			t.Errorf("got %d requests, %d of them to a non-member; want 3 and 0", requests, outsider.requests.Load())
 		}
+	})
+}
+
+func TestOverdueRoundIsRequestedFromTwoPeersThatWereHeard(t *testing.T) {
+	t.Parallel()
+	for heard, wantToSilent := range map[int]int32{0: 2, 1: 0, 2: 0, 3: 0} {
+		simulate(t, func(t *testing.T, n *testNetwork) {
+			overdue := n.signed(0)
+			for i, member := range n.Roster[1:] {
+				n.connect(member, overdue).silent = i >= heard
+			}
+			n.syncer.RequestOverdue(overdue.Round, time.Second)
+			n.runFor(time.Second)
+			n.wantKept(1)
+			requests := map[bool]int32{}
+			for _, p := range n.peers {
+				requests[p.silent] += p.requests.Load()
+			}
+			if requests[false] != int32(min(heard, 2)) || requests[true] != wantToSilent {
+				t.Errorf("%d peers were heard: got %d requests to them and %d to the others, want %d and %d",
+					heard, requests[false], requests[true], min(heard, 2), wantToSilent)
+			}
+		})
+	}
+}
+
+// A peer that doesn't respond must neither delay the next request, nor use it up.
+func TestNextRequestForOverdueRoundSkipsHungPeers(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T, n *testNetwork) {
+		overdue := n.signed(0)
+		var asked atomic.Int32
+		for _, member := range n.Roster[1:] {
+			p := n.connect(member, overdue)
+			serve := p.respond
+			p.respond = func(ctx context.Context, id peer.ID, request []byte) ([]byte, error) {
+				if asked.Add(1) < 4 {
+					return hang(ctx, id, request)
+				}
+				return serve(ctx, id, request)
+			}
+		}
+		n.syncer.RequestOverdue(overdue.Round, time.Second)
+		time.AfterFunc(500*time.Millisecond, func() { n.syncer.RequestOverdue(overdue.Round, time.Second) })
+		n.runFor(time.Second)
+		n.wantKept(1)
 	})
 }
 

@@ -38,6 +38,7 @@ type fakePeer struct {
 	address             signing.Address
 	respond             func(context.Context, peer.ID, []byte) ([]byte, error)
 	requests, penalties atomic.Int32
+	silent              bool // nothing has arrived from it lately
 }
 
 // fakeKeeper writes to a real journal.
@@ -139,6 +140,8 @@ func (n *testNetwork) TopicPeers() []peer.ID {
 }
 
 func (n *testNetwork) AddressOf(id peer.ID) signing.Address { return n.peers[id].address }
+
+func (n *testNetwork) HeardSince(id peer.ID, _ time.Time) bool { return !n.peers[id].silent }
 
 func (n *testNetwork) Penalize(id peer.ID) { n.peers[id].penalties.Add(1) }
 

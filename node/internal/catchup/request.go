@@ -42,6 +42,11 @@ func (s *Syncer) reserveWhenFree(ctx context.Context, id peer.ID) bool {
 	return true
 }
 
+func (s *Syncer) isReserved(id peer.ID) bool {
+	_, busy := s.busy.Load(id)
+	return busy
+}
+
 func (s *Syncer) release(id peer.ID) { s.busy.Delete(id) }
 
 // outcome is the result of one or more exchanges with a peer.

@@ -1,0 +1,113 @@
+// Package forwarding decides whether a node forwards other nodes' round messages, and when it asks for a certificate
+// instead of waiting for them. See section 5 of docs/internals/protocol.md.
+//
+// Every node sends its own messages directly to all its peers, so copies only bridge missing connections. If no member
+// knows of one, nodes hold their copies back, in case a connection has failed silently. The cost is that such a failure
+// delays a round by a second or two, and that a lost packet must be retransmitted. A busy node drops its copies at once,
+// so if several connections fail together, it can lose rounds until it detects that.
+//
+// Rule makes the decision, and Gate applies it to the waiting messages.
+package forwarding
+
+import (
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+)
+
+// Verdict is what happens to the copies that a node holds, and to those of the messages that arrive next.
+type Verdict int
+
+// The verdicts.
+const (
+	Forward Verdict = iota
+	Hold
+	Drop // only the held ones, because the next message may begin another attempt
+	Shed // drop them all
+)
+
+const (
+	// Requests take a round trip, so these don't shrink with the stage. In a shorter attempt, copies are faster.
+	earliestRequest = time.Second // into the attempt
+	firstPause      = 500 * time.Millisecond
+)
+
+// Facts is what a node knows when it decides.
+type Facts struct {
+	Now time.Time
+	// Unfinished is whether the engine has an unfinished attempt, which Progress then describes.
+	Unfinished bool
+	Progress   consensus.Progress
+	// AllHearAll is whether every member's status heartbeat says that it hears all the others (rule 5.2).
+	AllHearAll bool
+	// Shedding is whether the node is busy and all members are connected to each other (rule 6.2).
+	Shedding bool
+}
+
+// Decision is the result of Rule.Decide.
+type Decision struct {
+	Copies Verdict
+	Ask    bool      // for the certificate of the unfinished attempt's round
+	Next   time.Time // when to decide again if no fact changes; zero for never
+}
+
+// Rule implements rules 5.3 and 5.4. It does no I/O and reads no clock.
+type Rule struct {
+	Stage time.Duration // see consensus.Policy.Stage
+
+	// These describe the unfinished attempt.
+	attempt consensus.Attempt
+	stalled bool
+	nextAsk time.Time
+	pause   time.Duration // after nextAsk
+}
+
+// Decide returns what to do now. Call it whenever a fact changes, and at the time in its result.
+func (r *Rule) Decide(f Facts) (d Decision) {
+	if f.Unfinished {
+		d = r.follow(f)
+	}
+	switch {
+	case f.Shedding:
+		d.Copies = Shed
+	case !f.AllHearAll:
+		d.Copies = Forward
+	case !f.Unfinished:
+		d.Copies = Drop
+	case r.stalled:
+		d.Copies = Forward
+	default:
+		d.Copies = Hold
+	}
+	return d
+}
+
+// follow tracks whether the unfinished attempt has stalled, and schedules the requests for its certificate.
+func (r *Rule) follow(f Facts) (d Decision) {
+	p := f.Progress
+	if p.Attempt != r.attempt {
+		*r = Rule{Stage: r.Stage, attempt: p.Attempt, nextAsk: p.Start.Add(earliestRequest), pause: firstPause}
+	}
+	stalls := r.stallTime(p)
+	if r.stalled = r.stalled || !f.Now.Before(stalls); !r.stalled {
+		return Decision{Next: stalls}
+	}
+	if !p.Expected {
+		return Decision{}
+	}
+	if d.Ask = !f.Now.Before(r.nextAsk); d.Ask {
+		r.nextAsk, r.pause = f.Now.Add(r.pause), 2*r.pause
+	}
+	d.Next = r.nextAsk
+	return d
+}
+
+func (r *Rule) stallTime(p consensus.Progress) time.Time {
+	if !p.Quorum.IsZero() {
+		return p.Quorum.Add(2 * r.Stage) // the proposer may wait one stage for the last observations
+	}
+	if p.LastObservation.Before(p.Start) { // from a member whose clock is ahead
+		return p.Start.Add(r.Stage / 2)
+	}
+	return p.LastObservation.Add(r.Stage / 2)
+}

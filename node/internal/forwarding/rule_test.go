@@ -1,0 +1,102 @@
+package forwarding_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/node/internal/forwarding"
+)
+
+const (
+	ms    = time.Millisecond
+	stage = 500 * ms
+	round = consensus.Round(1_800_000_000)
+)
+
+func at(d time.Duration) time.Time { return round.Start().Add(d) }
+
+// waiting describes an attempt that got its latest observation after 200 ms, and has no quorum of them.
+func waiting(now time.Duration) forwarding.Facts {
+	return forwarding.Facts{
+		Now: at(now), AllHearAll: true, Unfinished: true,
+		Progress: consensus.Progress{
+			Attempt: consensus.Attempt{Round: round}, Start: at(0), LastObservation: at(200 * ms), Expected: true,
+		},
+	}
+}
+
+func TestRuleHoldsCopiesUntilAttemptFinishesOrStalls(t *testing.T) {
+	t.Parallel()
+	type facts = forwarding.Facts
+	noQuorum := func(*facts) {}
+	quorum := func(f *facts) { f.Progress.Quorum = at(200 * ms) }
+	for name, c := range map[string]struct {
+		now  time.Duration
+		edit func(*facts)
+		want forwarding.Verdict
+		next time.Duration // 0 for never
+	}{
+		"observations are arriving": {449 * ms, noQuorum, forwarding.Hold, 450 * ms},
+		"they have stopped":         {450 * ms, noQuorum, forwarding.Forward, 1000 * ms},
+		"a quorum":                  {1199 * ms, quorum, forwarding.Hold, 1200 * ms},
+		"no certificate follows":    {1200 * ms, quorum, forwarding.Forward, 1700 * ms},
+		"nothing to sign": {
+			1200 * ms, func(f *facts) { quorum(f); f.Progress.Expected = false }, forwarding.Forward, 0,
+		},
+		"an early observation": {
+			0, func(f *facts) { f.Progress.LastObservation = at(-3 * time.Second) }, forwarding.Hold, 250 * ms,
+		},
+		"finished":              {300 * ms, func(f *facts) { f.Unfinished = false }, forwarding.Drop, 0},
+		"a member needs copies": {300 * ms, func(f *facts) { f.AllHearAll = false }, forwarding.Forward, 450 * ms},
+		"finished, but a member needs copies": {
+			300 * ms, func(f *facts) { f.Unfinished, f.AllHearAll = false, false }, forwarding.Forward, 0,
+		},
+		"shedding": {300 * ms, func(f *facts) { f.Shedding, f.AllHearAll = true, false }, forwarding.Shed, 450 * ms},
+	} {
+		f := waiting(c.now)
+		c.edit(&f)
+		var next time.Time
+		if c.next > 0 {
+			next = at(c.next)
+		}
+		if got := (&forwarding.Rule{Stage: stage}).Decide(f); got.Copies != c.want || !got.Next.Equal(next) {
+			t.Errorf("%s: got verdict %d until %v, want %d until %v", name, got.Copies, got.Next, c.want, next)
+		}
+	}
+}
+
+func TestStallLastsUntilNextAttempt(t *testing.T) {
+	t.Parallel()
+	rule := forwarding.Rule{Stage: stage}
+	rule.Decide(waiting(450 * ms))
+	f := waiting(600 * ms)
+	f.Progress.Quorum = f.Now
+	if got := rule.Decide(f).Copies; got != forwarding.Forward {
+		t.Errorf("after a late quorum: got verdict %d, want Forward", got)
+	}
+	f.Progress.Attempt.Number++
+	if got := rule.Decide(f).Copies; got != forwarding.Hold {
+		t.Errorf("in the next attempt: got verdict %d, want Hold", got)
+	}
+}
+
+// A node asks even if it forwards copies itself, because its peers may not know yet that it needs theirs.
+func TestRequestsBeginAfterOneSecondAndSlowDown(t *testing.T) {
+	t.Parallel()
+	for _, allHearAll := range []bool{true, false} {
+		rule := forwarding.Rule{Stage: stage}
+		var asked []time.Duration
+		for now := 200 * ms; now < 15*time.Second; now += 10 * ms {
+			f := waiting(now)
+			f.AllHearAll = allHearAll
+			if rule.Decide(f).Ask {
+				asked = append(asked, now)
+			}
+		}
+		if want := []time.Duration{1000 * ms, 1500 * ms, 2500 * ms, 4500 * ms, 8500 * ms}; !slices.Equal(asked, want) {
+			t.Errorf("AllHearAll = %t: asked after %v, want %v", allHearAll, asked, want)
+		}
+	}
+}

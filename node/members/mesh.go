@@ -1,0 +1,59 @@
+package members
+
+import (
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+)
+
+// This file decides whether the members need each other's forwarded messages.
+
+// HearsAll reports whether this node's peers are exactly the other members, and none of their status heartbeats is
+// overdue (rule 5.2). peers lists every peer on this node's topics.
+func (m *Members) HearsAll(now time.Time, peers []signing.Address) bool {
+	term := m.policy.At(now)
+	if term.Open || !term.Has(m.self) || len(peers) != len(term.Members)-1 {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return !slices.ContainsFunc(peers, func(peer signing.Address) bool {
+		h := m.heard[peer]
+		return h == nil || !term.Has(peer) || !m.inWindow(now, h.arrived)
+	})
+}
+
+// SaidHearsAll reports whether this node's latest status heartbeat says that it hears all members, and whether every
+// member's does. Older releases never say so.
+func (m *Members) SaidHearsAll() (own, all bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	needsCopies := func(a signing.Address) bool {
+		h := m.lastHeartbeat(a)
+		return h == nil || !h.Status.GetHearsAll()
+	}
+	own = !needsCopies(m.self)
+	return own, own && !slices.ContainsFunc(m.term.Members, needsCopies)
+}
+
+// AllConnected reports whether the network is a full mesh: this node's peers are exactly the other members,
+// and each of them reports a connection to all the others (rule 6.2). peers lists every peer on this node's
+// topics.
+func (m *Members) AllConnected(now time.Time, peers []signing.Address) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	rosters := m.countVotes(now)
+	others := len(rosters.term.Members) - 1
+	if rosters.term.Open || !rosters.term.Has(m.self) || len(peers) != others {
+		return false
+	}
+	return !slices.ContainsFunc(peers, func(peer signing.Address) bool {
+		h := m.heard[peer]
+		if h == nil || !rosters.term.Has(peer) || !m.alive(now, h) {
+			return true
+		}
+		connectedTo, _ := m.decodeLinks(h.Status, rosters)
+		return len(connectedTo) < others
+	})
+}
