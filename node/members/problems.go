@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -201,6 +202,13 @@ func (m *Members) checkStore(found findings, n *Network, member *Member) {
 // checkReception reports members that receive member i's observations at less than half the median rate.
 // A missing connection matters only then, because other members normally forward the messages.
 func checkReception(found findings, n *Network, i int) {
+	lowest, highest := math.Inf(1), 0.0
+	for _, rate := range n.receptionRates(i) {
+		lowest, highest = min(lowest, rate), max(highest, rate)
+	}
+	if 2*lowest >= highest { // the usual case, which needs no median
+		return
+	}
 	rates, median := n.Reception(i)
 	if len(rates) < 3 { // two receivers can't form a majority
 		return
