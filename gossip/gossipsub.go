@@ -55,7 +55,7 @@ func (n *Network) joinTopics(ctx context.Context, cfg Config) (map[string]*Topic
 	if len(cfg.Topics) == 0 {
 		return topics, nil
 	}
-	ps, err := pubsub.NewGossipSub(ctx, n.host, n.gossipOptions(cfg)...)
+	ps, err := pubsub.NewGossipSub(ctx, gossipHost{n.host, n}, n.gossipOptions(cfg)...)
 	if err != nil {
 		return nil, fmt.Errorf("start gossipsub: %w", err)
 	}

@@ -83,6 +83,7 @@ type Network struct {
 	changed     chan struct{} // wakes Run after a dial, a disconnect or a ban; capacity 1
 	mustSearch  atomic.Bool   // Search was called since Run's last iteration
 	lastPublish atomic.Int64  // Unix nanoseconds
+	lastForward atomic.Int64  // Unix nanoseconds
 
 	// running is read-locked during each Validator, Handler and Publish call. Close locks it permanently.
 	running   sync.RWMutex

@@ -154,6 +154,7 @@ func (n *Network) validate(cfg TopicConfig, from peer.ID, data []byte) pubsub.Va
 	switch {
 	case err == nil:
 		n.stats.count(func(c *Counts) { c.Accepted++ })
+		n.lastForward.Store(time.Now().UnixNano())
 		return pubsub.ValidationAccept
 	case errors.Is(err, ErrNoRelay):
 		n.stats.count(func(c *Counts) { c.Accepted++ })

@@ -1,0 +1,46 @@
+package gossip_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/gossip"
+)
+
+// An announcement is the only gossip that follows a message by more than a round trip.
+func TestOwnMessageIsAnnouncedOnlyOnNewStreams(t *testing.T) { //nolint:paralleltest // see simulate
+	for name, c := range map[string]struct { //nolint:paralleltest // as above
+		connected time.Duration
+		forwarded bool // the publisher has just forwarded another message
+		want      bool
+	}{
+		"old streams":               {10 * time.Second, false, false},
+		"new streams":               {2 * time.Second, false, true},
+		"after a forwarded message": {10 * time.Second, true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(sim *simNetwork) {
+				cfg := gossip.Config{Nodes: 13, Static: true}
+				var nodes []*testNode
+				for i := range cfg.Nodes {
+					nodes = append(nodes, start(sim.t, sim.host(i+1), cfg))
+					cfg.Known = append(cfg.Known, nodes[i].info())
+				}
+				advance(c.connected)
+				last := nodes[len(nodes)-1] // its mesh is the smallest
+				if c.forwarded {
+					nodes[0].publish(sim.t, "forwarded")
+				}
+				last.publish(sim.t, "own")
+				advance(10 * latency)
+				since := time.Now()
+				advance(3 * time.Second)
+				heard := slices.ContainsFunc(nodes, func(n *testNode) bool { return n.HeardSince(last.host.ID(), since) })
+				if heard != c.want {
+					sim.t.Errorf("announced = %t, want %t", heard, c.want)
+				}
+			})
+		})
+	}
+}
