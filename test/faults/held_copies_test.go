@@ -223,9 +223,9 @@ func TestSilentCutRaisesNoAlarm(t *testing.T) { //nolint:paralleltest // see sim
 				for second := range 90 {
 					simulation.Pass(time.Second)
 					view := n.Nodes[0].Network()
-					isDead := func(m members.Member) bool { return !m.Alive }
-					if len(view.Problems) > 0 || slices.ContainsFunc(view.Members, isDead) {
-						t.Fatalf("after %d s: problems %v and members %+v, want all alive", second, view.Problems, view.Members)
+					missedTwo := func(m members.Member) bool { return time.Since(m.LastHeard.Time) > 32*time.Second }
+					if missed := slices.ContainsFunc(view.Members, missedTwo); missed || len(view.Problems) > 0 {
+						n.T.Fatalf("after %d s: missed two heartbeats = %t, problems = %v; want neither", second, missed, view.Problems)
 					}
 				}
 			})

@@ -25,6 +25,7 @@ func TestReleasedNodeGetsPricesInTimeAfterSilentCut(t *testing.T) {
 	old := c.Nodes[1]
 	old.Program = release{commit: "4e40a08"}.program(t)
 	c.StartAll()
+	awaitReady(t, c.Nodes[4])
 	awaitFullMargin(t, c.Nodes[4])
 	<-time.After(20 * time.Second) // each member has reported its connections
 
