@@ -214,7 +214,7 @@ func TestCopiesAreHeldBeforeAndAfterRosterChange(t *testing.T) { //nolint:parall
 // The two ends of a dead connection miss each other's status heartbeats, until they tell the others to forward them.
 func TestSilentCutRaisesNoAlarm(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	skip.UnlessSlow(t)
-	for offset := time.Duration(0); offset < 15*time.Second; offset += 4 * time.Second { //nolint:paralleltest // as above
+	for offset := time.Duration(0); offset < 15*time.Second; offset += 4 * time.Second {
 		t.Run(offset.String(), func(t *testing.T) {
 			simulation.Run(t, 4, func(n *simulation.Network) {
 				startHolding(n, nil)

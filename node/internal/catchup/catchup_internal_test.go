@@ -143,7 +143,7 @@ func TestOverdueRoundIsRequestedFromTwoPeersThatWereHeard(t *testing.T) {
 // A peer that doesn't respond must neither delay the next request, nor use it up.
 func TestNextRequestForOverdueRoundSkipsHungPeers(t *testing.T) {
 	t.Parallel()
-	simulate(t, func(t *testing.T, n *testNetwork) {
+	simulate(t, func(_ *testing.T, n *testNetwork) {
 		overdue := n.signed(0)
 		var asked atomic.Int32
 		for _, member := range n.Roster[1:] {
