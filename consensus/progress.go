@@ -5,7 +5,6 @@ import "time"
 // Progress describes an attempt that a node hasn't finished (rule 5.3).
 type Progress struct {
 	Attempt         Attempt
-	Start           time.Time // of the attempt
 	LastObservation time.Time // when the latest observation arrived
 	Quorum          time.Time // when the observations reached a quorum; zero until then
 	// Expected is false if the observations leave nothing to sign.
@@ -22,7 +21,7 @@ func (e *Engine) Unfinished(now time.Time) (Progress, bool) {
 		}
 		// Without a certificate, peers need the observations to learn that there is nothing to sign.
 		if expected := e.expectsCertificate(t); expected || t.firstCertificate.IsZero() {
-			return Progress{t.Attempt, t.start, t.lastArrival, t.firstTurn, expected}, true
+			return Progress{t.Attempt, t.lastArrival, t.firstTurn, expected}, true
 		}
 	}
 	return Progress{}, false

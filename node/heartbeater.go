@@ -29,6 +29,9 @@ type heartbeater struct {
 	writer   *writer.Writer
 	direct   *directDelivery
 	wake     chan struct{} // capacity 1; triggers an immediate heartbeat
+	// extra is like wake, but doesn't put off the next regular heartbeat, which may be the one that proves a duplicate
+	// key (rule 8.8).
+	extra chan struct{}
 	// blockedBy holds the name of a failing check that keeps this node from signing, or "".
 	blockedBy atomic.Value
 
@@ -53,6 +56,7 @@ func newHeartbeater(
 		writer:      w,
 		direct:      d,
 		wake:        make(chan struct{}, 1),
+		extra:       make(chan struct{}, 1),
 	}
 }
 
@@ -98,7 +102,7 @@ func (h *heartbeater) setBlockedBy(name string) {
 // checkHearing tells the other members at once if this node has started or stopped to need their copies (rule 5.2).
 func (h *heartbeater) checkHearing(peers []signing.Address) {
 	if said, _ := h.members.SaidHearsAll(); said != h.members.HearsAll(h.now(), peers) {
-		global.Notify(h.wake)
+		global.Notify(h.extra)
 	}
 }
 
@@ -117,6 +121,7 @@ func (h *heartbeater) Run(ctx context.Context) {
 		case <-h.retry:
 			h.resend(ctx)
 			continue
+		case <-h.extra:
 		case <-h.wake:
 			due.Reset(h.members.Interval())
 		case <-due.C:

@@ -54,16 +54,17 @@ func (c *loadControl) beginAttempt() {
 }
 
 // decideForwarding applies section 5. It returns how long the decision stands if no message arrives.
-func (c *loadControl) decideForwarding() time.Duration {
-	var f forwarding.Facts
+func (c *loadControl) decideForwarding(writable bool) time.Duration {
+	f := forwarding.Facts{Unwritable: !writable}
 	d := c.forwarding.Decide(func() forwarding.Facts {
 		f.Now, f.Shedding = c.now(), c.shedding.Load()
 		f.Progress, f.Unfinished = c.engine.Unfinished(f.Now)
+		f.Start, f.End, _ = c.policy.Times(f.Progress.Attempt)
 		_, f.AllHearAll = c.members.SaidHearsAll()
 		return f
 	})
 	if d.Ask {
-		c.syncer.RequestOverdue(f.Progress.Attempt.Round, f.Now.Sub(f.Progress.Start))
+		c.syncer.RequestOverdue(f.Progress.Attempt.Round, f.Now.Sub(f.Start))
 	}
 	if d.Next.IsZero() {
 		return longestWait

@@ -3,6 +3,8 @@ package members
 import (
 	"slices"
 	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
 // A heartbeat's timestamp minus its arrival time is a reading of its signer's clock. A faulty member can add wrong
@@ -28,6 +30,19 @@ type reading struct {
 
 // inWindow reports whether t is so recent that an honest member's next heartbeat may not have arrived yet.
 func (m *Members) inWindow(now, t time.Time) bool { return now.Sub(t).Abs() < m.interval()+minSkew }
+
+// noteArrival treats a member as newly connected if its heartbeats resume after a pause. They may have waited in a
+// dead connection, and no copy need have overtaken them (rule 5.3).
+func (m *Members) noteArrival(now time.Time, a signing.Address) {
+	last := m.heard[a]
+	if last == nil {
+		return
+	}
+	if !last.connectedSince.IsZero() && !m.inWindow(now, last.anyArrived) {
+		last.connectedSince = now
+	}
+	last.anyArrived = now
+}
 
 // addReading appends the reading of h to those of the earlier readings that are recent and nearer to zero.
 func (m *Members) addReading(earlier []reading, h *heartbeat) []reading {

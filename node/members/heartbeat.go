@@ -116,7 +116,7 @@ func ownProtocols() []uint32 {
 }
 
 // Receive validates and records a message from the heartbeats topic. It returns nil if the message should be
-// forwarded. Errors wrap consensus.ErrRejected or consensus.ErrIgnored.
+// forwarded, unless SaidHearsAll shows that nobody needs it. Errors wrap consensus.ErrRejected or consensus.ErrIgnored.
 func (m *Members) Receive(now time.Time, data []byte) error {
 	message, err := consensus.ReadHeartbeat(m.domain, data)
 	if err != nil {
@@ -125,10 +125,11 @@ func (m *Members) Receive(now time.Time, data []byte) error {
 	if !m.policy.Admits(message.Signer, now) {
 		return ignored("heartbeat from a non-member")
 	}
-	h := &heartbeat{Heartbeat: message, arrived: now, firstArrived: now, data: data}
+	h := &heartbeat{Heartbeat: message, arrived: now, firstArrived: now, anyArrived: now, data: data}
 
 	// Verifying is expensive, so it is skipped for replays and done outside the lock.
 	m.mu.Lock()
+	m.noteArrival(now, h.Signer)
 	wanted := m.wants(now, h) || m.isOtherRun(now, h)
 	m.mu.Unlock()
 	if !wanted {
@@ -161,6 +162,9 @@ func (m *Members) Receive(now time.Time, data []byte) error {
 	// Rule 8.7: forward only heartbeats with a current timestamp, and at most two per member per interval.
 	if !m.alive(now, h) {
 		return ignored("heartbeat timestamp out of range")
+	}
+	if _, all := m.saidHearsAll(); all { // it won't be forwarded, so it must leave room for those that will
+		return nil
 	}
 	if now.Sub(latest.forwarded[0]).Abs() < m.interval() {
 		return ignored("more than two heartbeats in one interval")

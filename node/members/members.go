@@ -57,6 +57,7 @@ type heartbeat struct {
 	// For the member's clock; see clock.go.
 	readings       []reading // oldest first, which is also nearest to zero first
 	connectedSince time.Time // zero if the member isn't connected to this node
+	anyArrived     time.Time // the latest heartbeat in the member's name, even an ignored one
 }
 
 // started returns when the process that sent the heartbeat started, by its own clock.

@@ -29,6 +29,10 @@ func (m *Members) HearsAll(now time.Time, peers []signing.Address) bool {
 func (m *Members) SaidHearsAll() (own, all bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	return m.saidHearsAll()
+}
+
+func (m *Members) saidHearsAll() (own, all bool) {
 	needsCopies := func(a signing.Address) bool {
 		h := m.lastHeartbeat(a)
 		return h == nil || !h.Status.GetHearsAll()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -230,5 +231,75 @@ func TestSilentCutRaisesNoAlarm(t *testing.T) { //nolint:paralleltest // see sim
 				}
 			})
 		})
+	}
+}
+
+// If the sources respond at the fetch deadline, a stall would use up the rest of a short round.
+func TestLateObservationsAreNotHeld(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		for _, member := range n.Nodes {
+			member.Late.Store(true)
+		}
+		startHolding(n, func(n *simulation.Network) { n.Settings.FetchPriceInterval = 2 * time.Second })
+		n.Links.Cut(suddenCuts()["a star is left"])
+		round := n.NextRound()
+		for i := range 10 {
+			next := n.NextRound()
+			simulation.Pass(time.Second)
+			if !anyCertificate(n, round) {
+				n.T.Errorf("round %d after the cut has no certificate", i+1)
+			}
+			round = next
+		}
+	})
+}
+
+// A status heartbeat that waits in a dead connection isn't overtaken by a copy, so it arrives with an old timestamp.
+func TestShortOutageIsNotMistakenForWrongClock(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
+	for offset := time.Duration(0); offset < 15*time.Second; offset += 3 * time.Second {
+		t.Run(offset.String(), func(t *testing.T) {
+			simulation.Run(t, 4, func(n *simulation.Network) {
+				startHolding(n, nil)
+				simulation.Pass(offset)
+				end := time.Now().Add(10 * time.Second)
+				n.Links.Cut(func(from, to int) bool { return from == 1 && to == 0 && time.Now().Before(end) })
+				for second := range 45 {
+					simulation.Pass(time.Second)
+					if margin := n.Nodes[0].Network().Margin; strings.Contains(margin.Text, "clock") {
+						n.T.Fatalf("after %d s: %s", second, margin.Text)
+					}
+				}
+			})
+		})
+	}
+}
+
+// Both copies of a key change what they hear, and the extra status heartbeats must not put off the regular ones.
+func TestDuplicateKeyIsFoundWithinOneStatusInterval(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
+	var total time.Duration
+	const trials = 5
+	for trial := range trials {
+		simulation.Run(t, 4, func(n *simulation.Network) {
+			startHolding(n, nil)
+			simulation.Pass(time.Duration(trial)*3*time.Second + 1500*time.Millisecond)
+			clone, began := n.Nodes[3].Clone(), time.Now()
+			clone.Start()
+			defer clone.Stop()
+			hasFound := func(member *simulation.Node) bool {
+				return slices.ContainsFunc(member.Network().Problems, func(p members.Problem) bool {
+					return p.Kind == members.DuplicateKey
+				})
+			}
+			for time.Since(began) < time.Minute && !hasFound(clone) && !slices.ContainsFunc(n.Nodes, hasFound) {
+				simulation.Pass(time.Second)
+			}
+			total += time.Since(began)
+		})
+	}
+	if mean := total / trials; mean > 15*time.Second {
+		t.Errorf("the first node found the duplicate after %v on average, want at most 15s", mean)
 	}
 }

@@ -35,11 +35,14 @@ const (
 // Facts is what a node knows when it decides.
 type Facts struct {
 	Now time.Time
-	// Unfinished is whether the engine has an unfinished attempt, which Progress then describes.
+	// Unfinished is whether the engine has an unfinished attempt, which the next fields then describe.
 	Unfinished bool
 	Progress   consensus.Progress
+	Start, End time.Time
 	// AllHearAll is whether every member's status heartbeat says that it hears all the others (rule 5.2).
 	AllHearAll bool
+	// Unwritable is whether the journal is failing, so that peers can't get new certificates from this node.
+	Unwritable bool
 	// Shedding is whether the node is busy and all members are connected to each other (rule 6.2).
 	Shedding bool
 }
@@ -51,63 +54,77 @@ type Decision struct {
 	Next   time.Time // when to decide again if no fact changes; zero for never
 }
 
+func (d *Decision) decideAgainBy(at time.Time) {
+	if d.Next.IsZero() || at.Before(d.Next) {
+		d.Next = at
+	}
+}
+
 // Rule implements rules 5.3 and 5.4. It does no I/O and reads no clock.
 type Rule struct {
 	Stage time.Duration // see consensus.Policy.Stage
 
 	// These describe the unfinished attempt.
-	attempt consensus.Attempt
-	stalled bool
-	nextAsk time.Time
-	pause   time.Duration // after nextAsk
+	attempt   consensus.Attempt
+	stalled   bool
+	peersHeld bool // so they may have dropped copies
+	nextAsk   time.Time
+	pause     time.Duration // after nextAsk
 }
 
 // Decide returns what to do now. Call it whenever a fact changes, and at the time in its result.
 func (r *Rule) Decide(f Facts) (d Decision) {
 	if f.Unfinished {
-		d = r.follow(f)
+		r.follow(f, &d)
 	}
+	lastThird := f.End.Add(-f.End.Sub(f.Start) / 3) // too late to recover from a stall
 	switch {
 	case f.Shedding:
 		d.Copies = Shed
-	case !f.AllHearAll:
+	case !f.AllHearAll || f.Unwritable:
 		d.Copies = Forward
 	case !f.Unfinished:
 		d.Copies = Drop
-	case r.stalled:
+	case r.stalled || !f.Now.Before(lastThird):
 		d.Copies = Forward
 	default:
 		d.Copies = Hold
+		d.decideAgainBy(lastThird)
 	}
 	return d
 }
 
 // follow tracks whether the unfinished attempt has stalled, and schedules the requests for its certificate.
-func (r *Rule) follow(f Facts) (d Decision) {
-	p := f.Progress
-	if p.Attempt != r.attempt {
-		*r = Rule{Stage: r.Stage, attempt: p.Attempt, nextAsk: p.Start.Add(earliestRequest), pause: firstPause}
+func (r *Rule) follow(f Facts, d *Decision) {
+	if a := f.Progress.Attempt; a != r.attempt {
+		*r = Rule{Stage: r.Stage, attempt: a, nextAsk: f.Start.Add(earliestRequest), pause: firstPause}
 	}
-	stalls := r.stallTime(p)
+	r.peersHeld = r.peersHeld || f.AllHearAll || f.Shedding
+	stalls := r.stallTime(f)
 	if r.stalled = r.stalled || !f.Now.Before(stalls); !r.stalled {
-		return Decision{Next: stalls}
+		d.decideAgainBy(stalls)
+		return
 	}
-	if !p.Expected {
-		return Decision{}
+	if !f.Progress.Expected {
+		return
 	}
 	if d.Ask = !f.Now.Before(r.nextAsk); d.Ask {
 		r.nextAsk, r.pause = f.Now.Add(r.pause), 2*r.pause
+		// In an outage, and in the retries of a pair without a price, there is usually no certificate to get.
+		if !r.peersHeld || r.attempt.Number > 0 {
+			r.nextAsk = f.End
+		}
 	}
-	d.Next = r.nextAsk
-	return d
+	d.decideAgainBy(r.nextAsk)
 }
 
-func (r *Rule) stallTime(p consensus.Progress) time.Time {
+func (r *Rule) stallTime(f Facts) time.Time {
+	p := f.Progress
 	if !p.Quorum.IsZero() {
 		return p.Quorum.Add(2 * r.Stage) // the proposer may wait one stage for the last observations
 	}
-	if p.LastObservation.Before(p.Start) { // from a member whose clock is ahead
-		return p.Start.Add(r.Stage / 2)
+	if p.LastObservation.Before(f.Start) { // from a member whose clock is ahead
+		return f.Start.Add(r.Stage / 2)
 	}
 	return p.LastObservation.Add(r.Stage / 2)
 }

@@ -20,9 +20,9 @@ func at(d time.Duration) time.Time { return round.Start().Add(d) }
 // waiting describes an attempt that got its latest observation after 200 ms, and has no quorum of them.
 func waiting(now time.Duration) forwarding.Facts {
 	return forwarding.Facts{
-		Now: at(now), AllHearAll: true, Unfinished: true,
+		Now: at(now), AllHearAll: true, Unfinished: true, Start: at(0), End: at(15 * time.Second),
 		Progress: consensus.Progress{
-			Attempt: consensus.Attempt{Round: round}, Start: at(0), LastObservation: at(200 * ms), Expected: true,
+			Attempt: consensus.Attempt{Round: round}, LastObservation: at(200 * ms), Expected: true,
 		},
 	}
 }
@@ -53,7 +53,12 @@ func TestRuleHoldsCopiesUntilAttemptFinishesOrStalls(t *testing.T) {
 		"finished, but a member needs copies": {
 			300 * ms, func(f *facts) { f.Unfinished, f.AllHearAll = false, false }, forwarding.Forward, 0,
 		},
-		"shedding": {300 * ms, func(f *facts) { f.Shedding, f.AllHearAll = true, false }, forwarding.Shed, 450 * ms},
+		"finished, but the journal fails": {
+			300 * ms, func(f *facts) { f.Unfinished, f.Unwritable = false, true }, forwarding.Forward, 0,
+		},
+		"the last third is near": {300 * ms, func(f *facts) { f.End = at(600 * ms) }, forwarding.Hold, 400 * ms},
+		"the last third":         {400 * ms, func(f *facts) { f.End = at(600 * ms) }, forwarding.Forward, 450 * ms},
+		"shedding":               {300 * ms, func(f *facts) { f.Shedding, f.AllHearAll = true, false }, forwarding.Shed, 450 * ms},
 	} {
 		f := waiting(c.now)
 		c.edit(&f)
@@ -82,21 +87,30 @@ func TestStallLastsUntilNextAttempt(t *testing.T) {
 	}
 }
 
-// A node asks even if it forwards copies itself, because its peers may not know yet that it needs theirs.
-func TestRequestsBeginAfterOneSecondAndSlowDown(t *testing.T) {
+func TestRequestsAreRepeatedOnlyIfPeersHeldCopiesInFirstAttempt(t *testing.T) {
 	t.Parallel()
-	for _, allHearAll := range []bool{true, false} {
+	once, repeated := []time.Duration{1000 * ms}, []time.Duration{1000 * ms, 1500 * ms, 2500 * ms, 4500 * ms, 8500 * ms}
+	for name, c := range map[string]struct {
+		heldUntil time.Duration
+		attempt   uint64
+		want      []time.Duration
+	}{
+		"held":            {time.Minute, 0, repeated},
+		"held at first":   {300 * ms, 0, repeated},
+		"never held":      {0, 0, once},
+		"a later attempt": {time.Minute, 1, once},
+	} {
 		rule := forwarding.Rule{Stage: stage}
 		var asked []time.Duration
 		for now := 200 * ms; now < 15*time.Second; now += 10 * ms {
 			f := waiting(now)
-			f.AllHearAll = allHearAll
+			f.AllHearAll, f.Progress.Attempt.Number = now < c.heldUntil, c.attempt
 			if rule.Decide(f).Ask {
 				asked = append(asked, now)
 			}
 		}
-		if want := []time.Duration{1000 * ms, 1500 * ms, 2500 * ms, 4500 * ms, 8500 * ms}; !slices.Equal(asked, want) {
-			t.Errorf("AllHearAll = %t: asked after %v, want %v", allHearAll, asked, want)
+		if !slices.Equal(asked, c.want) {
+			t.Errorf("%s: asked after %v, want %v", name, asked, c.want)
 		}
 	}
 }
