@@ -98,7 +98,7 @@ func heartbeatTopic(env environment, heard *members.Members) gossip.TopicConfig 
 		MaxBytes: consensus.WireSize(consensus.MaxHeartbeat),
 		Limit: func() gossip.Limit {
 			senders := max(consensus.MaxSigners, len(env.policy.Admitted(env.now())))
-			messages := 2 * senders // two per interval (rule 8.7)
+			messages := 3 * senders // three per interval (rule 8.7)
 			size := heartbeatBytes + heartbeatBytesPerMember*senders
 			return gossip.Limit{Messages: messages, Bytes: int64(messages * size), Every: heard.Interval()}
 		},

@@ -159,17 +159,22 @@ func (m *Members) Receive(now time.Time, data []byte) error {
 	}
 	latest := m.heard[h.Signer]
 
-	// Rule 8.7: forward only heartbeats with a current timestamp, and at most two per member per interval.
+	// Rule 8.7: forward only heartbeats with a current timestamp, and only a few per member and interval.
 	if !m.alive(now, h) {
 		return ignored("heartbeat timestamp out of range")
 	}
 	if _, all := m.saidHearsAll(); all { // it won't be forwarded, so it must leave room for those that will
 		return nil
 	}
-	if now.Sub(latest.forwarded[0]).Abs() < m.interval() {
-		return ignored("more than two heartbeats in one interval")
+	limit := maxForwarded
+	if m.overlapping(now, h.Signer) != nil { // the heartbeat that proves a duplicate key must reach everyone
+		limit *= 2
 	}
-	latest.forwarded = [2]time.Time{latest.forwarded[1], now}
+	if now.Sub(latest.forwarded[limit-1]).Abs() < m.interval() {
+		return ignored("too many heartbeats in one interval")
+	}
+	copy(latest.forwarded[1:], latest.forwarded[:])
+	latest.forwarded[0] = now
 	return nil
 }
 

@@ -22,6 +22,8 @@ const (
 	manyMembers      = 64
 	// Rule 8.7: a member is alive if its last heartbeat's clock is within three intervals of this node's.
 	aliveIntervals = 3
+	// Rule 8.7: maxForwarded heartbeats per member and interval allow for a change of hears_all and one of blocked_by.
+	maxForwarded = 3
 	// maxOpen limits the number of members tracked in an open network.
 	maxOpen = 256
 	// maxStrangers limits the foreign peers tracked in an open network, where anyone can connect with any
@@ -50,9 +52,9 @@ type heartbeat struct {
 	*consensus.Heartbeat
 	data         []byte // the signed message; nil for this node's own
 	arrived      time.Time
-	firstArrived time.Time    // when the first heartbeat with the same start time arrived
-	forwarded    [2]time.Time // when the member's last two heartbeats were forwarded, oldest first
-	disconnected bool         // the connection to the member closed after this heartbeat arrived
+	firstArrived time.Time                   // when the first heartbeat with the same start time arrived
+	forwarded    [2 * maxForwarded]time.Time // when the member's last heartbeats were forwarded, newest first
+	disconnected bool                        // the connection to the member closed after this heartbeat arrived
 
 	// For the member's clock; see clock.go.
 	readings       []reading // oldest first, which is also nearest to zero first

@@ -155,7 +155,7 @@ func TestReceiveDropsForeignOwnAndInvalidHeartbeats(t *testing.T) {
 	n.want([]byte("x"), consensus.ErrRejected)
 }
 
-func TestOnlyTwoHeartbeatsPerIntervalAreForwarded(t *testing.T) {
+func TestOnlyThreeHeartbeatsPerIntervalAreForwarded(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
 	forwarded := 0
@@ -165,8 +165,8 @@ func TestOnlyTwoHeartbeatsPerIntervalAreForwarded(t *testing.T) {
 			forwarded++
 		}
 	}
-	if forwarded != 4 {
-		t.Errorf("forwarded %d heartbeats in two intervals, want 4", forwarded)
+	if forwarded != 6 {
+		t.Errorf("forwarded %d heartbeats in two intervals, want 6", forwarded)
 	}
 	if off := n.clockOf(1); off != 0 {
 		t.Errorf("clock offset = %s, want 0 from the last heartbeat", off)

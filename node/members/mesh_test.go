@@ -92,7 +92,6 @@ func TestOneMemberThatNeedsCopiesIsEnough(t *testing.T) {
 		want("after the "+when+" heartbeats", when == "second", false)
 		n.now = n.now.Add(time.Second)
 	}
-	n.now = n.now.Add(15 * time.Second) // a member's third heartbeat in an interval isn't forwarded
 	forger := forge.New(t, n.policy.Network)
 	for i, key := range n.keys[1:] {
 		n.want(forger.Heartbeat(key, n.now, &wire.Status{HearsAll: true}), nil)

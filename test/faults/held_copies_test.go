@@ -276,8 +276,9 @@ func TestShortOutageIsNotMistakenForWrongClock(t *testing.T) { //nolint:parallel
 	}
 }
 
-// Both copies of a key change what they hear, and the extra status heartbeats must not put off the regular ones.
-func TestDuplicateKeyIsFoundWithinOneStatusInterval(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// Both copies of a key change what they hear. The extra status heartbeats must neither put off the regular ones, nor
+// keep them from being forwarded.
+func TestEveryNodeFindsDuplicateKeyPromptly(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	skip.UnlessSlow(t)
 	var total time.Duration
 	const trials = 5
@@ -288,18 +289,18 @@ func TestDuplicateKeyIsFoundWithinOneStatusInterval(t *testing.T) { //nolint:par
 			clone, began := n.Nodes[3].Clone(), time.Now()
 			clone.Start()
 			defer clone.Stop()
-			hasFound := func(member *simulation.Node) bool {
-				return slices.ContainsFunc(member.Network().Problems, func(p members.Problem) bool {
+			isUnaware := func(member *simulation.Node) bool {
+				return !slices.ContainsFunc(member.Network().Problems, func(p members.Problem) bool {
 					return p.Kind == members.DuplicateKey
 				})
 			}
-			for time.Since(began) < time.Minute && !hasFound(clone) && !slices.ContainsFunc(n.Nodes, hasFound) {
+			for time.Since(began) < time.Minute && slices.ContainsFunc(n.Nodes[:3], isUnaware) {
 				simulation.Pass(time.Second)
 			}
 			total += time.Since(began)
 		})
 	}
-	if mean := total / trials; mean > 15*time.Second {
-		t.Errorf("the first node found the duplicate after %v on average, want at most 15s", mean)
+	if mean := total / trials; mean > 16*time.Second {
+		t.Errorf("all other members found the duplicate after %v on average, want at most 16s", mean)
 	}
 }
