@@ -7,6 +7,7 @@ type Progress struct {
 	Attempt         Attempt
 	LastObservation time.Time // when the latest observation arrived
 	Quorum          time.Time // when the observations reached a quorum; zero until then
+	Proposed        bool      // the node has a report
 	// Expected is false if the observations leave nothing to sign.
 	Expected bool
 }
@@ -21,7 +22,7 @@ func (e *Engine) Unfinished(now time.Time) (Progress, bool) {
 		}
 		// Without a certificate, peers need the observations to learn that there is nothing to sign.
 		if expected := e.expectsCertificate(t); expected || t.firstCertificate.IsZero() {
-			return Progress{t.Attempt, t.lastArrival, t.firstTurn, expected}, true
+			return Progress{t.Attempt, t.lastArrival, t.firstTurn, len(t.proposals) > 0, expected}, true
 		}
 	}
 	return Progress{}, false

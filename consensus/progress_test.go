@@ -48,6 +48,9 @@ func TestAttemptIsUnfinishedUntilNoCertificateCanFollow(t *testing.T) {
 		if got, unfinished := e.Unfinished(start()); unfinished != c.unfinished || got.Expected != c.expected {
 			t.Errorf("%s: unfinished = %t, expected = %t; want %t, %t", name, unfinished, got.Expected, c.unfinished, c.expected)
 		}
+		if got, unfinished := e.Unfinished(start()); unfinished && got.Proposed != (c.certified != nil) {
+			t.Errorf("%s: Proposed = %t, want true only after a report", name, got.Proposed)
+		}
 		if _, unfinished := e.Unfinished(start().Add(consensus.AttemptLength)); unfinished {
 			t.Errorf("%s: the attempt is unfinished after its end", name)
 		}

@@ -26,12 +26,14 @@ type keeper struct {
 	announcer     *announcer
 	log           *slog.Logger
 	rosterChanged chan struct{} // wakes the reconciler
+	wakeSigner    chan struct{} // it holds copies until their certificate is written (rule 5.3)
 	wake          chan struct{} // capacity 1; wakes Run
 
 	batch []*consensus.Certificate // the batch being written; used only by keepWaiting
 
 	mu      sync.Mutex               // guards the fields below; never held during journal I/O
 	waiting []*consensus.Certificate // the next batch; at most maxQueued
+	writing bool                     // some of the signer's certificates await their first write
 	fault   error                    // why the last write failed
 }
 
@@ -49,6 +51,7 @@ func newKeeper(env environment, m memory, s stores, a *announcer) *keeper {
 		attestations:  s.attestations,
 		policy:        env.policy,
 		rosterChanged: m.rosterChanged,
+		wakeSigner:    m.engineChanged,
 		engine:        m.engine,
 		announcer:     a,
 		log:           env.log,
@@ -72,6 +75,7 @@ func (k *keeper) enqueue(list []*consensus.Certificate) {
 	defer k.mu.Unlock()
 	room := maxQueued - len(k.waiting)
 	k.waiting = append(k.waiting, list[:min(len(list), room)]...)
+	k.writing = true
 	global.Notify(k.wake)
 }
 
@@ -189,8 +193,9 @@ func (k *keeper) closePairs(kept []*consensus.Certificate) {
 func (k *keeper) recordFault(err error) {
 	k.mu.Lock()
 	before := k.fault
-	k.fault = err
+	k.fault, k.writing = err, len(k.waiting) > 0
 	k.mu.Unlock()
+	global.Notify(k.wakeSigner)
 
 	if err != nil && before == nil {
 		k.log.Error("journal write failed, co-signing paused", "err", err)
@@ -205,6 +210,13 @@ func (k *keeper) Err() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return cmp.Or(k.fault, k.journal.Stalled())
+}
+
+// isWriting reports whether a certificate from the signer hasn't been written yet. Err covers one that failed.
+func (k *keeper) isWriting() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.writing
 }
 
 // Statement returns what the node can say about its own signing (rule 7.6).

@@ -54,13 +54,14 @@ func (c *loadControl) beginAttempt() {
 }
 
 // decideForwarding applies section 5. It returns how long the decision stands if no message arrives.
-func (c *loadControl) decideForwarding(writable bool) time.Duration {
-	f := forwarding.Facts{Unwritable: !writable}
+func (c *loadControl) decideForwarding(k *keeper) time.Duration {
+	var f forwarding.Facts
 	d := c.forwarding.Decide(func() forwarding.Facts {
 		f.Now, f.Shedding = c.now(), c.shedding.Load()
 		f.Progress, f.Unfinished = c.engine.Unfinished(f.Now)
 		f.Start, f.End, _ = c.policy.Times(f.Progress.Attempt)
 		_, f.AllHearAll = c.members.SaidHearsAll()
+		f.Writing, f.Unwritable = k.isWriting(), k.Err() != nil // in this order, so that no failure is missed
 		return f
 	})
 	if d.Ask {

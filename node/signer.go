@@ -46,7 +46,7 @@ func (s *signer) Run(ctx context.Context) {
 	defer s.forwarding.Open()
 	for ctx.Err() == nil {
 		idle := s.step(ctx)
-		idle = min(idle, s.loadControl.decideForwarding(s.keeper.Err() == nil))
+		idle = min(idle, s.loadControl.decideForwarding(s.keeper))
 		select {
 		case <-ctx.Done():
 		case <-s.engineChanged:

@@ -41,8 +41,9 @@ type Facts struct {
 	Start, End time.Time
 	// AllHearAll is whether every member's status heartbeat says that it hears all the others (rule 5.2).
 	AllHearAll bool
-	// Unwritable is whether the journal is failing, so that peers can't get new certificates from this node.
-	Unwritable bool
+	// Peers can request a certificate only once it is in the journal. Writing is whether one is on its way there, and
+	// Unwritable whether the journal is failing.
+	Writing, Unwritable bool
 	// Shedding is whether the node is busy and all members are connected to each other (rule 6.2).
 	Shedding bool
 }
@@ -68,6 +69,7 @@ type Rule struct {
 	attempt   consensus.Attempt
 	stalled   bool
 	peersHeld bool // so they may have dropped copies
+	asked     bool
 	nextAsk   time.Time
 	pause     time.Duration // after nextAsk
 }
@@ -83,6 +85,8 @@ func (r *Rule) Decide(f Facts) (d Decision) {
 		d.Copies = Shed
 	case !f.AllHearAll || f.Unwritable:
 		d.Copies = Forward
+	case !f.Unfinished && f.Writing:
+		d.Copies = Hold
 	case !f.Unfinished:
 		d.Copies = Drop
 	case r.stalled || !f.Now.Before(lastThird):
@@ -105,15 +109,13 @@ func (r *Rule) follow(f Facts, d *Decision) {
 		d.decideAgainBy(stalls)
 		return
 	}
-	if !f.Progress.Expected {
+	// In an outage, and in the retries of a pair without a price, there is usually no certificate to get.
+	worthRepeating := f.Progress.Proposed || r.peersHeld && r.attempt.Number == 0
+	if !f.Progress.Expected || r.asked && !worthRepeating {
 		return
 	}
 	if d.Ask = !f.Now.Before(r.nextAsk); d.Ask {
-		r.nextAsk, r.pause = f.Now.Add(r.pause), 2*r.pause
-		// In an outage, and in the retries of a pair without a price, there is usually no certificate to get.
-		if !r.peersHeld || r.attempt.Number > 0 {
-			r.nextAsk = f.End
-		}
+		r.asked, r.nextAsk, r.pause = true, f.Now.Add(r.pause), 2*r.pause
 	}
 	d.decideAgainBy(r.nextAsk)
 }

@@ -53,6 +53,7 @@ func TestRuleHoldsCopiesUntilAttemptFinishesOrStalls(t *testing.T) {
 		"finished, but a member needs copies": {
 			300 * ms, func(f *facts) { f.Unfinished, f.AllHearAll = false, false }, forwarding.Forward, 0,
 		},
+		"finished, but not written": {300 * ms, func(f *facts) { f.Unfinished, f.Writing = false, true }, forwarding.Hold, 0},
 		"finished, but the journal fails": {
 			300 * ms, func(f *facts) { f.Unfinished, f.Unwritable = false, true }, forwarding.Forward, 0,
 		},
@@ -87,24 +88,27 @@ func TestStallLastsUntilNextAttempt(t *testing.T) {
 	}
 }
 
-func TestRequestsAreRepeatedOnlyIfPeersHeldCopiesInFirstAttempt(t *testing.T) {
+func TestRequestsAreRepeatedOnlyIfCertificateIsLikely(t *testing.T) {
 	t.Parallel()
 	once, repeated := []time.Duration{1000 * ms}, []time.Duration{1000 * ms, 1500 * ms, 2500 * ms, 4500 * ms, 8500 * ms}
 	for name, c := range map[string]struct {
 		heldUntil time.Duration
 		attempt   uint64
+		proposed  bool
 		want      []time.Duration
 	}{
-		"held":            {time.Minute, 0, repeated},
-		"held at first":   {300 * ms, 0, repeated},
-		"never held":      {0, 0, once},
-		"a later attempt": {time.Minute, 1, once},
+		"held":            {time.Minute, 0, false, repeated},
+		"held at first":   {300 * ms, 0, false, repeated},
+		"never held":      {0, 0, false, once},
+		"a later attempt": {time.Minute, 1, false, once},
+		"a report":        {0, 1, true, repeated},
 	} {
 		rule := forwarding.Rule{Stage: stage}
 		var asked []time.Duration
 		for now := 200 * ms; now < 15*time.Second; now += 10 * ms {
 			f := waiting(now)
 			f.AllHearAll, f.Progress.Attempt.Number = now < c.heldUntil, c.attempt
+			f.Progress.Proposed = c.proposed
 			if rule.Decide(f).Ask {
 				asked = append(asked, now)
 			}
