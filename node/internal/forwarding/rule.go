@@ -30,6 +30,9 @@ const (
 	// Requests take a round trip, so these don't shrink with the stage. In a shorter attempt, copies are faster.
 	earliestRequest = time.Second // into the attempt
 	firstPause      = 500 * time.Millisecond
+
+	// longestHold is in stages. Each held copy occupies a validator, and attempts and writes can overlap without end.
+	longestHold = 15
 )
 
 // Facts is what a node knows when it decides.
@@ -65,7 +68,12 @@ func (d *Decision) decideAgainBy(at time.Time) {
 type Rule struct {
 	Stage time.Duration // see consensus.Policy.Stage
 
-	// These describe the unfinished attempt.
+	holdUntil time.Time // zero if the last verdict wasn't Hold
+	wait
+}
+
+// wait describes the unfinished attempt.
+type wait struct {
 	attempt   consensus.Attempt
 	stalled   bool
 	peersHeld bool // so they may have dropped copies
@@ -95,13 +103,29 @@ func (r *Rule) Decide(f Facts) (d Decision) {
 		d.Copies = Hold
 		d.decideAgainBy(lastThird)
 	}
+	r.limitHold(f.Now, &d)
 	return d
+}
+
+// limitHold replaces a Hold that has lasted too long.
+func (r *Rule) limitHold(now time.Time, d *Decision) {
+	if r.holdUntil.IsZero() {
+		r.holdUntil = now.Add(longestHold * r.Stage)
+	}
+	if d.Copies == Hold && !now.Before(r.holdUntil) {
+		d.Copies = Forward
+	}
+	if d.Copies != Hold {
+		r.holdUntil = time.Time{}
+		return
+	}
+	d.decideAgainBy(r.holdUntil)
 }
 
 // follow tracks whether the unfinished attempt has stalled, and schedules the requests for its certificate.
 func (r *Rule) follow(f Facts, d *Decision) {
 	if a := f.Progress.Attempt; a != r.attempt {
-		*r = Rule{Stage: r.Stage, attempt: a, nextAsk: f.Start.Add(earliestRequest), pause: firstPause}
+		r.wait = wait{attempt: a, nextAsk: f.Start.Add(earliestRequest), pause: firstPause}
 	}
 	r.peersHeld = r.peersHeld || f.AllHearAll || f.Shedding
 	stalls := r.stallTime(f)

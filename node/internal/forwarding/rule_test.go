@@ -53,7 +53,9 @@ func TestRuleHoldsCopiesUntilAttemptFinishesOrStalls(t *testing.T) {
 		"finished, but a member needs copies": {
 			300 * ms, func(f *facts) { f.Unfinished, f.AllHearAll = false, false }, forwarding.Forward, 0,
 		},
-		"finished, but not written": {300 * ms, func(f *facts) { f.Unfinished, f.Writing = false, true }, forwarding.Hold, 0},
+		"finished, but not written": {
+			300 * ms, func(f *facts) { f.Unfinished, f.Writing = false, true }, forwarding.Hold, 7800 * ms,
+		},
 		"finished, but the journal fails": {
 			300 * ms, func(f *facts) { f.Unfinished, f.Unwritable = false, true }, forwarding.Forward, 0,
 		},
@@ -85,6 +87,20 @@ func TestStallLastsUntilNextAttempt(t *testing.T) {
 	f.Progress.Attempt.Number++
 	if got := rule.Decide(f).Copies; got != forwarding.Hold {
 		t.Errorf("in the next attempt: got verdict %d, want Hold", got)
+	}
+}
+
+func TestNoCopyIsHeldForMoreThanFifteenStages(t *testing.T) {
+	t.Parallel()
+	rule := forwarding.Rule{Stage: stage}
+	var forwarded []time.Duration
+	for now := time.Duration(0); now < 20*time.Second; now += stage {
+		if rule.Decide(forwarding.Facts{Now: at(now), AllHearAll: true, Writing: true}).Copies == forwarding.Forward {
+			forwarded = append(forwarded, now)
+		}
+	}
+	if want := []time.Duration{15 * stage, 31 * stage}; !slices.Equal(forwarded, want) {
+		t.Errorf("forwarded after %v, want %v", forwarded, want)
 	}
 }
 
