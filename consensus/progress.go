@@ -1,13 +1,16 @@
 package consensus
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Progress describes an attempt that a node hasn't finished (rule 5.3).
 type Progress struct {
-	Attempt         Attempt
-	LastObservation time.Time // when the latest observation arrived
-	Quorum          time.Time // when the observations reached a quorum; zero until then
-	Proposed        bool      // the node has a report
+	Attempt  Attempt
+	Observed time.Time // when this node observed or, until then, when the latest observation arrived
+	Quorum   time.Time // when the observations reached a quorum; zero until then
+	Proposed bool      // the node has a report
 	// Expected is false if the observations leave nothing to sign.
 	Expected bool
 }
@@ -22,7 +25,7 @@ func (e *Engine) Unfinished(now time.Time) (Progress, bool) {
 		}
 		// Without a certificate, peers need the observations to learn that there is nothing to sign.
 		if expected := e.expectsCertificate(t); expected || t.firstCertificate.IsZero() {
-			return Progress{t.Attempt, t.lastArrival, t.firstTurn, len(t.proposals) > 0, expected}, true
+			return Progress{t.Attempt, cmp.Or(t.observed, t.lastArrival), t.firstTurn, len(t.proposals) > 0, expected}, true
 		}
 	}
 	return Progress{}, false

@@ -65,7 +65,7 @@ func TestProgressHasArrivalTimes(t *testing.T) {
 	early, late := start().Add(-time.Second), start().Add(time.Second)
 	g.receiveObservations(e, early, 1, 2, 3)
 	g.observe(e, late)
-	want := consensus.Progress{Attempt: first(), LastObservation: late, Quorum: early, Expected: true}
+	want := consensus.Progress{Attempt: first(), Observed: late, Quorum: early, Expected: true}
 	if got, _ := e.Unfinished(early); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -149,8 +149,10 @@ func (r *Rule) stallTime(f Facts) time.Time {
 	if !p.Quorum.IsZero() {
 		return p.Quorum.Add(2 * r.Stage) // the proposer may wait one stage for the last observations
 	}
-	if p.LastObservation.Before(f.Start) { // from a member whose clock is ahead
-		return f.Start.Add(r.Stage / 2)
+	// Later observations don't restart this wait, because they may be the copies of a peer that has stalled.
+	wait := r.Stage * 3 / 4
+	if p.Observed.Before(f.Start) { // from a member whose clock is ahead
+		return f.Start.Add(wait)
 	}
-	return p.LastObservation.Add(r.Stage / 2)
+	return p.Observed.Add(wait)
 }

@@ -17,12 +17,12 @@ const (
 
 func at(d time.Duration) time.Time { return round.Start().Add(d) }
 
-// waiting describes an attempt that got its latest observation after 200 ms, and has no quorum of them.
+// waiting describes an attempt in which the node observed after 75 ms, and has no quorum of observations.
 func waiting(now time.Duration) forwarding.Facts {
 	return forwarding.Facts{
 		Now: at(now), AllHearAll: true, Unfinished: true, Start: at(0), End: at(15 * time.Second),
 		Progress: consensus.Progress{
-			Attempt: consensus.Attempt{Round: round}, LastObservation: at(200 * ms), Expected: true,
+			Attempt: consensus.Attempt{Round: round}, Observed: at(75 * ms), Expected: true,
 		},
 	}
 }
@@ -46,7 +46,7 @@ func TestRuleHoldsCopiesUntilAttemptFinishesOrStalls(t *testing.T) {
 			1200 * ms, func(f *facts) { quorum(f); f.Progress.Expected = false }, forwarding.Forward, 0,
 		},
 		"an early observation": {
-			0, func(f *facts) { f.Progress.LastObservation = at(-3 * time.Second) }, forwarding.Hold, 250 * ms,
+			0, func(f *facts) { f.Progress.Observed = at(-3 * time.Second) }, forwarding.Hold, 375 * ms,
 		},
 		"finished":              {300 * ms, func(f *facts) { f.Unfinished = false }, forwarding.Drop, 0},
 		"a member needs copies": {300 * ms, func(f *facts) { f.AllHearAll = false }, forwarding.Forward, 450 * ms},
