@@ -74,12 +74,13 @@ type Rule struct {
 
 // wait describes the unfinished attempt.
 type wait struct {
-	attempt   consensus.Attempt
-	stalled   bool
-	peersHeld bool // so they may have dropped copies
-	asked     bool
-	nextAsk   time.Time
-	pause     time.Duration // after nextAsk
+	attempt    consensus.Attempt
+	stalled    bool
+	peersHeld  bool // so they may have dropped copies
+	heldBefore bool // in the previous attempt, and peers may learn of a change later than this node
+	asked      bool
+	nextAsk    time.Time
+	pause      time.Duration // after nextAsk
 }
 
 // Decide returns what to do now. Call it whenever a fact changes, and at the time in its result.
@@ -125,7 +126,7 @@ func (r *Rule) limitHold(now time.Time, d *Decision) {
 // follow tracks whether the unfinished attempt has stalled, and schedules the requests for its certificate.
 func (r *Rule) follow(f Facts, d *Decision) {
 	if a := f.Progress.Attempt; a != r.attempt {
-		r.wait = wait{attempt: a, nextAsk: f.Start.Add(earliestRequest), pause: firstPause}
+		r.wait = wait{attempt: a, heldBefore: r.peersHeld, nextAsk: f.Start.Add(earliestRequest), pause: firstPause}
 	}
 	r.peersHeld = r.peersHeld || f.AllHearAll || f.Shedding
 	stalls := r.stallTime(f)
@@ -134,7 +135,7 @@ func (r *Rule) follow(f Facts, d *Decision) {
 		return
 	}
 	// In an outage, and in the retries of a pair without a price, there is usually no certificate to get.
-	worthRepeating := f.Progress.Proposed || r.peersHeld && r.attempt.Number == 0
+	worthRepeating := f.Progress.Proposed || (r.peersHeld || r.heldBefore) && r.attempt.Number == 0
 	if !f.Progress.Expected || r.asked && !worthRepeating {
 		return
 	}

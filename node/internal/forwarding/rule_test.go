@@ -104,6 +104,21 @@ func TestNoCopyIsHeldForMoreThanFifteenStages(t *testing.T) {
 	}
 }
 
+func TestRequestsAreRepeatedForOneMoreAttemptAfterHolding(t *testing.T) {
+	t.Parallel()
+	rule := forwarding.Rule{Stage: stage}
+	for i, want := range []bool{true, true, false} {
+		f := waiting(time.Second)
+		f.Progress.Attempt.Round += consensus.Round(i)
+		f.AllHearAll = i == 0
+		rule.Decide(f)
+		f.Now = at(2 * time.Second)
+		if got := rule.Decide(f).Ask; got != want {
+			t.Errorf("%d attempts after holding: repeated = %t, want %t", i, got, want)
+		}
+	}
+}
+
 func TestRequestsAreRepeatedOnlyIfCertificateIsLikely(t *testing.T) {
 	t.Parallel()
 	once, repeated := []time.Duration{1000 * ms}, []time.Duration{1000 * ms, 1500 * ms, 2500 * ms, 4500 * ms, 8500 * ms}
