@@ -99,7 +99,7 @@ func (h *heartbeater) setBlockedBy(name string) {
 	}
 }
 
-// checkHearing tells the other members at once if this node has started or stopped to need their copies (rule 5.2).
+// checkHearing tells the other members at once if this node starts or stops needing their copies (rule 5.2).
 func (h *heartbeater) checkHearing(peers []signing.Address) {
 	if said, _ := h.members.SaidHearsAll(); said != h.members.HearsAll(h.now(), peers) {
 		global.Notify(h.extra)

@@ -182,7 +182,7 @@ func TestWithholdingOrLyingMemberDelaysNobodyForLong(t *testing.T) { //nolint:pa
 				n.Links.Cut(func(from, to int) bool { return !isConnected && from+to == 3 && from*to == 0 })
 				startHolding(n, nil)
 				if copies := copiesInNextRound(n); !isConnected && copies == 0 {
-					t.Error("got no duplicates, want nodes to forward for the member that lacks a connection")
+					t.Error("got no duplicates, want nodes to forward for the member with a missing connection")
 				}
 				wantPromptRounds(n, 16, prompt)
 			})

@@ -76,8 +76,8 @@ type Rule struct {
 type wait struct {
 	attempt    consensus.Attempt
 	stalled    bool
-	peersHeld  bool // so they may have dropped copies
-	heldBefore bool // in the previous attempt, and peers may learn of a change later than this node
+	peersHeld  bool // in this attempt, so they may have dropped copies
+	heldBefore bool // peersHeld of the previous attempt, because peers may learn of a change late
 	asked      bool
 	nextAsk    time.Time
 	pause      time.Duration // after nextAsk
