@@ -36,7 +36,7 @@ func TestOwnMessageIsAnnouncedOnlyOnNewStreams(t *testing.T) { //nolint:parallel
 				advance(10 * latency)
 				since := time.Now()
 				advance(3 * time.Second)
-				heard := slices.ContainsFunc(nodes, func(n *testNode) bool { return n.HeardSince(last.host.ID(), since) })
+				heard := slices.ContainsFunc(nodes, func(n *testNode) bool { return !n.LastHeard(last.host.ID()).Before(since) })
 				if heard != c.want {
 					sim.t.Errorf("announced = %t, want %t", heard, c.want)
 				}

@@ -133,12 +133,15 @@ func (l *limiter) score(id peer.ID, now time.Time) float64 {
 	return 0
 }
 
-// HeardSince reports whether a peer has sent gossip since t, which shows that its connection worked.
-func (n *Network) HeardSince(id peer.ID, t time.Time) bool {
+// LastHeard returns when gossip last arrived from a peer, which shows that its connection worked. It returns zero if
+// none has.
+func (n *Network) LastHeard(id peer.ID) time.Time {
 	n.limiter.mu.Lock()
 	defer n.limiter.mu.Unlock()
-	u, known := n.limiter.usages.Peek(id)
-	return known && !u.bytes.at.Before(t)
+	if u, known := n.limiter.usages.Peek(id); known {
+		return u.bytes.at
+	}
+	return time.Time{}
 }
 
 func invalidLimit() rateLimit {

@@ -154,7 +154,15 @@ func (l *link) TopicPeers() []peer.ID {
 func (l *link) AddressOf(id peer.ID) signing.Address { return l.addresses.of(id) }
 
 // HeardSince reports whether anything has arrived from a peer since t.
-func (l *link) HeardSince(id peer.ID, t time.Time) bool { return l.network.HeardSince(id, t) }
+func (l *link) HeardSince(id peer.ID, t time.Time) bool { return !l.network.LastHeard(id).Before(t) }
+
+// longestSilence returns how long the quietest of the TopicPeers has sent nothing.
+func (l *link) longestSilence() (longest time.Duration) {
+	for _, id := range l.TopicPeers() {
+		longest = max(longest, time.Since(l.network.LastHeard(id)))
+	}
+	return longest
+}
 
 // Request sends a request to one of a peer's services, and returns the response.
 func (l *link) Request(ctx context.Context, id peer.ID, protocol string, request []byte) ([]byte, error) {

@@ -101,7 +101,7 @@ func (h *heartbeater) setBlockedBy(name string) {
 
 // checkHearing tells the other members at once if this node starts or stops needing their copies (rule 5.2).
 func (h *heartbeater) checkHearing(peers []signing.Address) {
-	if said, _ := h.members.SaidHearsAll(); said != h.members.HearsAll(h.now(), peers) {
+	if said, _ := h.members.SaidHearsAll(); said != h.members.HearsAll(h.now(), peers, h.link.longestSilence()) {
 		global.Notify(h.extra)
 	}
 }
@@ -176,6 +176,7 @@ func (h *heartbeater) sign() []byte {
 		Version:      h.version,
 		Settings:     h.settings,
 		Connected:    h.link.connected(),
+		Silence:      h.link.longestSilence(),
 		Rounds:       rounds,
 		Received:     received,
 		Store:        writing.Store,

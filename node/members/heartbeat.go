@@ -28,6 +28,7 @@ type Own struct {
 	Waiting      int                     // number of pending prices
 	WaitingSince time.Time               // when the oldest pending price was signed
 	Connected    []signing.Address       // members connected to this node
+	Silence      time.Duration           // how long the quietest of those connections has carried nothing
 	Rounds       int                     // how many of the last 16 rounds this node ran
 	Received     map[signing.Address]int // observations received in those rounds, by observer
 	Store        string                  // the database's ID; empty if unknown
@@ -40,7 +41,7 @@ type Own struct {
 func (m *Members) Heartbeat(now time.Time, key signing.Key, own *Own) ([]byte, error) {
 	term := m.policy.At(now)
 	status := own.status(term.Members)
-	status.HearsAll = m.HearsAll(now, own.Connected)
+	status.HearsAll = m.HearsAll(now, own.Connected, own.Silence)
 	status.Roster = m.summarizeRoster(now)
 	if status.GetRoster() != nil {
 		// Rule 9.4: report the current round's GP_SIGNERS and GP_MINIMUMSIGNERCOUNT.

@@ -52,11 +52,12 @@ func TestHearsAllRequiresRecentHeartbeatsOfExactlyTheMembers(t *testing.T) {
 	for name, c := range map[string]struct {
 		open, unheard, nonMember bool
 		peers                    int
-		elapsed                  time.Duration
+		elapsed, silence         time.Duration
 		want                     bool
 	}{
 		"all members":                    {peers: 3, elapsed: 16 * time.Second, want: true},
 		"overdue heartbeats":             {peers: 3, elapsed: 17 * time.Second},
+		"only forwarded heartbeats":      {peers: 3, silence: 17 * time.Second},
 		"no heartbeats":                  {peers: 3, unheard: true},
 		"an open network":                {peers: 3, open: true},
 		"a missing peer":                 {peers: 2},
@@ -71,7 +72,7 @@ func TestHearsAllRequiresRecentHeartbeatsOfExactlyTheMembers(t *testing.T) {
 		if c.nonMember {
 			peers = append(peers, signing.Address{1})
 		}
-		if got := n.HearsAll(n.now.Add(c.elapsed), peers); got != c.want {
+		if got := n.HearsAll(n.now.Add(c.elapsed), peers, c.silence); got != c.want {
 			t.Errorf("%s: HearsAll = %t, want %t", name, got, c.want)
 		}
 	}

@@ -23,6 +23,9 @@ import (
 // prompt is the longest that a node may wait for a certificate. It allows for a stall and three requests.
 const prompt = 3 * time.Second
 
+// stallFree is enough for a round in one region, unless it has to stall first.
+const stallFree = 200 * time.Millisecond
+
 func claimToHearAll(status *wire.Status) { status.HearsAll = true }
 
 // startHolding starts a network with 15-second rounds, unless setup changes them. It returns a second before a round.
@@ -232,6 +235,18 @@ func TestSilentCutRaisesNoAlarm(t *testing.T) { //nolint:paralleltest // see sim
 			})
 		})
 	}
+}
+
+// Forwarded status heartbeats must not convince the ends of a dead connection that they need no more copies.
+func TestCopiesAreForwardedUntilDeadConnectionCloses(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		n.Links.Near()
+		startHolding(n, func(n *simulation.Network) { n.Settings.FetchPriceInterval = 3 * time.Second })
+		n.Links.Cut(suddenCuts()["a star is left"])
+		simulation.Pass(20 * time.Second)
+		wantPromptRounds(n, 5, stallFree)
+	})
 }
 
 // If the sources respond at the fetch deadline, a stall would use up the rest of a short round.
