@@ -40,6 +40,8 @@ type TopicConfig struct {
 	MaxBytes int
 	// Validate receives the messages from peers.
 	Validate Validator
+	// Arrived, if set, is called before Validate, with the peer that delivered the message first. It must be fast.
+	Arrived func(from peer.ID, data []byte)
 	// Limit returns the maximum traffic that an honest peer sends on this topic. It is called every few
 	// seconds, so the limit can change at runtime, and it must be fast. If it is nil, the limit is 1,024
 	// messages and 8 MiB per second.
@@ -150,6 +152,9 @@ func (n *Network) validate(cfg TopicConfig, from peer.ID, data []byte) pubsub.Va
 	}
 	defer n.running.RUnlock()
 
+	if cfg.Arrived != nil {
+		cfg.Arrived(from, data)
+	}
 	err := cfg.Validate(data)
 	switch {
 	case err == nil:

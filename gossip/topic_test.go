@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
@@ -43,6 +45,25 @@ func TestSameBytesAreDeliveredOnEachTopic(t *testing.T) {
 		}
 	}
 	eventually(t, "both", func() bool { return boxes[0].count("x") == 1 && boxes[1].count("x") == 1 })
+}
+
+func TestArrivedNamesSenderOfPeersMessagesOnly(t *testing.T) {
+	t.Parallel()
+	senders := make(chan peer.ID, 2)
+	a := start(t, gossip.HostConfig{}, gossip.Config{})
+	cfg := a.via()
+	cfg.Topics = []gossip.TopicConfig{{Name: reports, MaxBytes: 64, Arrived: func(from peer.ID, _ []byte) { senders <- from }}}
+	b := start(t, gossip.HostConfig{}, cfg)
+	eventually(t, "mesh", meshed(a, b))
+	b.publish(t, "own")
+	a.publish(t, "x")
+	eventually(t, "b to receive the message", received("x", b))
+	if len(senders) != 1 {
+		t.Fatalf("Arrived was called %d times, want once", len(senders))
+	}
+	if got := <-senders; got != a.host.ID() {
+		t.Errorf("the sender is %s, want %s", got, a.host.ID())
+	}
 }
 
 func TestCloseWaitsForValidators(t *testing.T) {

@@ -32,13 +32,10 @@ const maxNodes = 1024
 // joinNetwork starts the libp2p host, unless parts provides one, and joins the network with role's topics,
 // services and peers.
 func joinNetwork(env environment, parts Parts, opened *closer, role gossip.Config) (*link, error) {
-	cache, err := lru.New[peer.ID, signing.Address](maxNodes)
-	if err != nil {
-		return nil, fmt.Errorf("create address cache: %w", err)
-	}
-	addresses := addressCache{cache}
+	addresses := newAddressCache()
 	host := parts.Host
 	if host == nil {
+		var err error
 		host, err = startHost(env, addresses, parts.Metrics)
 		if err != nil {
 			return nil, err
@@ -183,6 +180,11 @@ func (l *link) connected() (list []signing.Address) {
 // addressCache caches the signer addresses of up to maxNodes peers. Deriving one takes tens of microseconds.
 type addressCache struct {
 	*lru.Cache[peer.ID, signing.Address]
+}
+
+func newAddressCache() addressCache {
+	cache, _ := lru.New[peer.ID, signing.Address](maxNodes) // fails only for a size below 1
+	return addressCache{cache}
 }
 
 // of returns the signer address for a peer ID, or zero if it has none.

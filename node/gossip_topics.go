@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/gossip"
@@ -46,6 +48,10 @@ func roundTopics(env environment, m memory) []gossip.TopicConfig {
 			return nil
 		}
 	}
+	addresses := newAddressCache()
+	noteObservation := func(from peer.ID, data []byte) {
+		m.forwarding.NoteObservation(env.now(), addresses.of(from), data)
+	}
 	// Rule 4.3: in each attempt, an honest peer sends at most one observation per observer, one report per
 	// proposer, and one attestation per proposer and signer. That is its message budget. Engine.ReportSize
 	// provides the byte budget per observer.
@@ -61,6 +67,7 @@ func roundTopics(env environment, m memory) []gossip.TopicConfig {
 			Name:     observationMessage.topic(env.policy.Network),
 			MaxBytes: consensus.WireSize(consensus.MaxObservation),
 			Limit:    onePerObserver,
+			Arrived:  noteObservation,
 			Validate: deliverTo(m.engine.ReceiveObservation),
 		},
 		{

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 )
 
@@ -29,6 +30,13 @@ type batch struct {
 // NewGate returns a Gate that forwards every copy until the first Decide. It notifies wakeOwner of each message.
 func NewGate(stage time.Duration, wakeOwner chan struct{}) *Gate {
 	return &Gate{wakeOwner: wakeOwner, rule: Rule{Stage: stage}}
+}
+
+// NoteObservation calls Rule.NoteObservation.
+func (g *Gate) NoteObservation(now time.Time, sender signing.Address, data []byte) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.rule.NoteObservation(now, sender, data)
 }
 
 // Admit reports whether to forward a message that the engine has accepted, and blocks until that is decided.

@@ -10,9 +10,11 @@
 package forwarding
 
 import (
+	"bytes"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
 // Verdict is what happens to the copies that a node holds, and to those of the messages that arrive next.
@@ -69,6 +71,7 @@ type Rule struct {
 	Stage time.Duration // see consensus.Policy.Stage
 
 	holdUntil time.Time // zero if the last verdict wasn't Hold
+	lastCopy  time.Time // when an observation last arrived as a copy before its original
 	wait
 }
 
@@ -81,6 +84,15 @@ type wait struct {
 	asked      bool
 	nextAsk    time.Time
 	pause      time.Duration // after nextAsk
+}
+
+// NoteObservation records who delivered a new, encoded observation. It only peeks at the first field, which is the
+// observer, because a mistake costs no more than some copies.
+func (r *Rule) NoteObservation(now time.Time, sender signing.Address, data []byte) {
+	const header = 2 // the field's tag and length
+	if len(data) > header && !bytes.HasPrefix(data[header:], sender[:]) {
+		r.lastCopy = now
+	}
 }
 
 // Decide returns what to do now. Call it whenever a fact changes, and at the time in its result.
@@ -147,7 +159,8 @@ func (r *Rule) follow(f Facts, d *Decision) {
 
 func (r *Rule) stallTime(f Facts) time.Time {
 	p := f.Progress
-	if !p.Quorum.IsZero() {
+	// A quorum suggests that the connections work, unless a peer has stalled and supplied what this node was missing.
+	if !p.Quorum.IsZero() && r.lastCopy.Before(f.Start) {
 		return p.Quorum.Add(2 * r.Stage) // the proposer may wait one stage for the last observations
 	}
 	// Later observations don't restart this wait, because they may be the copies of a peer that has stalled.

@@ -5,7 +5,11 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 )
 
@@ -87,6 +91,33 @@ func TestStallLastsUntilNextAttempt(t *testing.T) {
 	f.Progress.Attempt.Number++
 	if got := rule.Decide(f).Copies; got != forwarding.Hold {
 		t.Errorf("in the next attempt: got verdict %d, want Hold", got)
+	}
+}
+
+func TestQuorumPutsOffStallUnlessObservationArrivedAsCopy(t *testing.T) {
+	t.Parallel()
+	observer, other := signing.Address{1}, signing.Address{2}
+	observation, err := proto.Marshal(&wire.Observation{Observer: observer[:], Round: uint64(round)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		sender          signing.Address
+		data            []byte
+		arrived, stalls time.Duration
+	}{
+		"the original":                 {observer, observation, 200 * ms, 1200 * ms},
+		"a copy":                       {other, observation, 200 * ms, 450 * ms},
+		"a copy in an earlier attempt": {other, observation, -time.Second, 1200 * ms},
+		"an empty message":             {other, nil, 200 * ms, 1200 * ms},
+	} {
+		rule := forwarding.Rule{Stage: stage}
+		rule.NoteObservation(at(c.arrived), c.sender, c.data)
+		f := waiting(200 * ms)
+		f.Progress.Quorum = f.Now
+		if got := rule.Decide(f); got.Copies != forwarding.Hold || !got.Next.Equal(at(c.stalls)) {
+			t.Errorf("%s: got verdict %d until %v, want Hold until %v", name, got.Copies, got.Next, at(c.stalls))
+		}
 	}
 }
 
