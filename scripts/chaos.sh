@@ -10,5 +10,5 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 need gcc gcc libc6-dev # the nodes are built with the race detector
 need_postgres
-GOFLAGS+=" ${RACE[*]}"
+GOFLAGS+=" ${RACE[*]@Q}"
 table go test -vet=off -tags slow -count 1 -timeout 24h -v ./test/chaos -args -- -minutes "${1:-3}" -seed "${2:-1}"

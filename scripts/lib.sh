@@ -4,14 +4,17 @@
 # Go runs git to stamp the version. That fails for root in a container, because another user owns the checkout.
 export GOFLAGS="${GOFLAGS:+$GOFLAGS }-buildvcs=false"
 
-# RACE holds the go flags for the race detector. It leaves out the arithmetic of some dependencies, and SQLite's
-# translated C code. They work on their own memory, and instrumenting them would take much of the tests' time.
+# RACE holds the go flags for the race detector. It leaves out dependencies that work on their own memory, because
+# instrumenting them would take much of the tests' time: SQLite's translated C code, arithmetic and parsers. Its reports
+# need no DWARF, and the product has no unsafe code of its own for checkptr to check.
 # shellcheck disable=SC2034 # used by the scripts that source this file
 readonly RACE=(
   -race
+  '-gcflags=all=-dwarf=false -d=checkptr=0'
   -gcflags=modernc.org/{sqlite/lib,libc/...,memory}'=-race=false'
   -gcflags=crypto/internal/fips140/{mlkem,nistec/...,edwards25519/...}'=-race=false'
-  -gcflags={github.com/decred/dcrd/dcrec/secp256k1/v4,golang.org/x/crypto/scrypt}'=-race=false'
+  -gcflags={github.com/decred/dcrd/dcrec/secp256k1/v4,golang.org/x/crypto/scrypt,github.com/holiman/uint256}'=-race=false'
+  -gcflags=github.com/{apparentlymart,hashicorp/hcl,zclconf}'/...=-race=false'
 )
 
 # say prints a progress message to stderr, which keeps stdout free for results.
