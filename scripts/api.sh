@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Fails if an exported Go name was removed or changed incompatibly since a release.
-# It compares the API with each release in test/released/testdata, and with the latest tag.
+# It compares the API with the newest release in test/released/testdata, and with the latest tag. That covers the older
+# releases, because each is compatible with those before it. FULL=true compiles and compares them too.
 # Packages under test/, docs/ and internal/ are exempt.
-# usage: scripts/api.sh
+# usage: [FULL=true] scripts/api.sh
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
@@ -27,10 +28,16 @@ Adding a method to an interface breaks other implementations of it. Define a sec
 }
 
 main() {
-  local recorded latest
+  local recorded release latest
+  mapfile -t recorded < <(basename -a test/released/testdata/*/)
+  if [ "${FULL:-}" != true ]; then
+    release=$(trusted_git rev-list --max-count 1 "${recorded[@]}") ||
+      die "a release is missing from this clone: run git fetch --unshallow"
+    recorded=("$release")
+  fi
   "$apidiff" -m -w "$tmp/current.api" "$module"
-  for recorded in test/released/testdata/*/; do
-    compare "$(basename "$recorded")"
+  for release in "${recorded[@]}"; do
+    compare "$release"
   done
   latest=$(trusted_git describe --tags --abbrev=0 --match='v[01].*.*' --exclude='*-*' 2>/dev/null) || return 0
   compare "$latest"

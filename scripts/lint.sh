@@ -46,7 +46,7 @@ check_vulnerabilities() {
 main() {
   say "gofumpt" && check_format
   say "go mod tidy" && { go mod tidy -diff || die "go.mod is not tidy: run go mod tidy"; }
-  say "golangci-lint" && tool golangci-lint run --timeout 3h --build-tags slow,record ./...
+  say "golangci-lint" && GOMEMLIMIT=4GiB tool golangci-lint run --timeout 3h --build-tags slow,record ./...
   need shellcheck shellcheck
   say "shellcheck" && shellcheck --external-sources scripts/*.sh scripts/*/*.sh deploy/*.sh docs/examples/*.sh test/docs/*.sh .ci/run
   say "actionlint" && go tool -modfile=scripts/tools/actionlint.mod actionlint
