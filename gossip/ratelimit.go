@@ -133,8 +133,8 @@ func (l *limiter) score(id peer.ID, now time.Time) float64 {
 	return 0
 }
 
-// LastHeard returns when a peer last sent anything that counts against its gossip budget, which shows that its
-// connection worked. It returns zero if the peer has sent nothing.
+// LastHeard returns when a peer last sent anything within its gossip budget, which shows that its connection worked.
+// It returns zero if there is no record.
 func (n *Network) LastHeard(id peer.ID) time.Time {
 	n.limiter.mu.Lock()
 	defer n.limiter.mu.Unlock()

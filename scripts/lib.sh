@@ -6,7 +6,7 @@ export GOFLAGS="${GOFLAGS:+$GOFLAGS }-buildvcs=false"
 
 # RACE holds the go flags for the race detector. It leaves out dependencies that work on their own memory, because
 # instrumenting them would take much of the tests' time: SQLite's translated C code, arithmetic and parsers. Its reports
-# need no DWARF, and the product has no unsafe code of its own for checkptr to check.
+# need no DWARF, and checkptr is off because our only unsafe code is generated.
 # shellcheck disable=SC2034 # used by the scripts that source this file
 readonly RACE=(
   -race

@@ -9,9 +9,9 @@ import (
 
 // This file decides whether the members need each other's forwarded messages.
 
-// HearsAll reports whether this node's peers are exactly the other members, and none of their status heartbeats is
-// overdue (rule 5.2). peers lists every peer on this node's topics, and silence is how long the quietest of them has
-// sent nothing.
+// HearsAll reports whether this node's peers are exactly the other members, and none is silent or has an overdue
+// status heartbeat (rule 5.2). peers lists every peer on this node's topics, and silence is how long the quietest of
+// them has sent nothing.
 func (m *Members) HearsAll(now time.Time, peers []signing.Address, silence time.Duration) bool {
 	term := m.policy.At(now)
 	if term.Open || !term.Has(m.self) || len(peers) != len(term.Members)-1 {
@@ -19,7 +19,7 @@ func (m *Members) HearsAll(now time.Time, peers []signing.Address, silence time.
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.inWindow(now, now.Add(-silence)) { // that peer's heartbeats arrive only as copies, if at all
+	if !m.inWindow(now, now.Add(-silence)) { // a peer's heartbeats arrive only as copies, if at all
 		return false
 	}
 	return !slices.ContainsFunc(peers, func(peer signing.Address) bool {

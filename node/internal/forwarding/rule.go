@@ -141,13 +141,17 @@ func (r *Rule) follow(f Facts, d *Decision) {
 		r.wait = wait{attempt: a, heldBefore: r.peersHeld, nextAsk: f.Start.Add(earliestRequest), pause: firstPause}
 	}
 	r.peersHeld = r.peersHeld || f.AllHearAll || f.Shedding
+	mayHaveDropped := r.peersHeld || r.heldBefore
 	stalls := r.stallTime(f)
+	if !mayHaveDropped { // copies are probably on their way, as is usual behind NAT, so put off the request
+		stalls = stalls.Add(2 * r.Stage)
+	}
 	if r.stalled = r.stalled || !f.Now.Before(stalls); !r.stalled {
 		d.decideAgainBy(stalls)
 		return
 	}
 	// In an outage, and in the retries of a pair without a price, there is usually no certificate to get.
-	worthRepeating := f.Progress.Proposed || (r.peersHeld || r.heldBefore) && r.attempt.Number == 0
+	worthRepeating := f.Progress.Proposed || mayHaveDropped && r.attempt.Number == 0
 	if !f.Progress.Expected || r.asked && !worthRepeating {
 		return
 	}
@@ -159,7 +163,7 @@ func (r *Rule) follow(f Facts, d *Decision) {
 
 func (r *Rule) stallTime(f Facts) time.Time {
 	p := f.Progress
-	// A quorum suggests that the connections work, unless a peer has stalled and supplied what this node was missing.
+	// A quorum suggests that the connections work, unless an observation arrived as a copy.
 	if !p.Quorum.IsZero() && r.lastCopy.Before(f.Start) {
 		return p.Quorum.Add(2 * r.Stage) // the proposer may wait one stage for the last observations
 	}

@@ -53,7 +53,10 @@ func TestRuleHoldsCopiesUntilAttemptFinishesOrStalls(t *testing.T) {
 			0, func(f *facts) { f.Progress.Observed = at(-3 * time.Second) }, forwarding.Hold, 375 * ms,
 		},
 		"finished":              {300 * ms, func(f *facts) { f.Unfinished = false }, forwarding.Drop, 0},
-		"a member needs copies": {300 * ms, func(f *facts) { f.AllHearAll = false }, forwarding.Forward, 450 * ms},
+		"a member needs copies": {300 * ms, func(f *facts) { f.AllHearAll = false }, forwarding.Forward, 1450 * ms},
+		"a quorum, and a member needs copies": {
+			1200 * ms, func(f *facts) { quorum(f); f.AllHearAll = false }, forwarding.Forward, 2200 * ms,
+		},
 		"finished, but a member needs copies": {
 			300 * ms, func(f *facts) { f.Unfinished, f.AllHearAll = false, false }, forwarding.Forward, 0,
 		},
@@ -139,11 +142,11 @@ func TestRequestsAreRepeatedForOneMoreAttemptAfterHolding(t *testing.T) {
 	t.Parallel()
 	rule := forwarding.Rule{Stage: stage}
 	for i, want := range []bool{true, true, false} {
-		f := waiting(time.Second)
+		f := waiting(2 * time.Second)
 		f.Progress.Attempt.Round += consensus.Round(i)
 		f.AllHearAll = i == 0
 		rule.Decide(f)
-		f.Now = at(2 * time.Second)
+		f.Now = at(3 * time.Second)
 		if got := rule.Decide(f).Ask; got != want {
 			t.Errorf("%d attempts after holding: repeated = %t, want %t", i, got, want)
 		}
@@ -153,6 +156,7 @@ func TestRequestsAreRepeatedForOneMoreAttemptAfterHolding(t *testing.T) {
 func TestRequestsAreRepeatedOnlyIfCertificateIsLikely(t *testing.T) {
 	t.Parallel()
 	once, repeated := []time.Duration{1000 * ms}, []time.Duration{1000 * ms, 1500 * ms, 2500 * ms, 4500 * ms, 8500 * ms}
+	patient := []time.Duration{1450 * ms, 1950 * ms, 2950 * ms, 4950 * ms, 8950 * ms}
 	for name, c := range map[string]struct {
 		heldUntil time.Duration
 		attempt   uint64
@@ -161,9 +165,9 @@ func TestRequestsAreRepeatedOnlyIfCertificateIsLikely(t *testing.T) {
 	}{
 		"held":            {time.Minute, 0, false, repeated},
 		"held at first":   {300 * ms, 0, false, repeated},
-		"never held":      {0, 0, false, once},
+		"never held":      {0, 0, false, patient[:1]},
 		"a later attempt": {time.Minute, 1, false, once},
-		"a report":        {0, 1, true, repeated},
+		"a report":        {0, 1, true, patient},
 	} {
 		rule := forwarding.Rule{Stage: stage}
 		var asked []time.Duration
