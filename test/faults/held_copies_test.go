@@ -108,6 +108,36 @@ func TestEveryNodeGetsPricesPromptlyAfterSilentCuts(t *testing.T) { //nolint:par
 	}
 }
 
+// The proposer waits for the observation of the node that is cut off, so that node's first request comes too early.
+func TestEveryNodeGetsPricesPromptlyAfterCutInLaterAttempt(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
+	for cutOff := range 4 {
+		simulation.Run(t, 4, func(n *simulation.Network) {
+			var sourcesDown atomic.Bool
+			n.Feed = func(int, consensus.Round, price.Pair) string {
+				if sourcesDown.Load() {
+					return ""
+				}
+				<-time.After(600 * time.Millisecond)
+				return "3000"
+			}
+			n.Links.Near()
+			startHolding(n, func(n *simulation.Network) { n.Settings.FetchPriceInterval = 90 * time.Second })
+			sourcesDown.Store(true)
+			round := n.NextRound()
+			simulation.Pass(consensus.AttemptLength - time.Second)
+			sourcesDown.Store(false)
+			simulation.Pass(time.Second + 200*time.Millisecond) // the nodes are fetching
+			peer := (cutOff + 1) % 4
+			n.Links.Cut(func(from, to int) bool { return (from == cutOff || to == cutOff) && from != peer && to != peer })
+			simulation.Pass(prompt)
+			if len(n.Nodes[cutOff].Certificates(round)) == 0 {
+				t.Errorf("node %d has no certificate %v after a cut in the second attempt", cutOff, prompt)
+			}
+		})
+	}
+}
+
 // Neither rounds nor status heartbeats need copies, even if the members' clocks and sources aren't perfect.
 func TestHealthyNetworkSendsNoCopies(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	skip.UnlessSlow(t)

@@ -150,8 +150,8 @@ func (r *Rule) follow(f Facts, d *Decision) {
 		d.decideAgainBy(stalls)
 		return
 	}
-	// In an outage, and in the retries of a pair without a price, there is usually no certificate to get.
-	worthRepeating := f.Progress.Proposed || mayHaveDropped && r.attempt.Number == 0
+	// Otherwise this is probably an outage, and there is no certificate to get.
+	worthRepeating := f.Progress.Proposed || mayHaveDropped
 	if !f.Progress.Expected || r.asked && !worthRepeating {
 		return
 	}
@@ -167,7 +167,7 @@ func (r *Rule) stallTime(f Facts) time.Time {
 	if !p.Quorum.IsZero() && r.lastCopy.Before(f.Start) {
 		return p.Quorum.Add(2 * r.Stage) // the proposer may wait one stage for the last observations
 	}
-	// Later observations don't restart this wait, because they may be the copies of a peer that has stalled.
+	// Once the node has observed, others' observations don't restart this wait. They may be a stalled peer's copies.
 	wait := r.Stage * 3 / 4
 	if p.Observed.Before(f.Start) { // from a member whose clock is ahead
 		return f.Start.Add(wait)

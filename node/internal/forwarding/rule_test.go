@@ -155,7 +155,7 @@ func TestRequestsAreRepeatedForOneMoreAttemptAfterHolding(t *testing.T) {
 
 func TestRequestsAreRepeatedOnlyIfCertificateIsLikely(t *testing.T) {
 	t.Parallel()
-	once, repeated := []time.Duration{1000 * ms}, []time.Duration{1000 * ms, 1500 * ms, 2500 * ms, 4500 * ms, 8500 * ms}
+	repeated := []time.Duration{1000 * ms, 1500 * ms, 2500 * ms, 4500 * ms, 8500 * ms}
 	patient := []time.Duration{1450 * ms, 1950 * ms, 2950 * ms, 4950 * ms, 8950 * ms}
 	for name, c := range map[string]struct {
 		heldUntil time.Duration
@@ -166,7 +166,7 @@ func TestRequestsAreRepeatedOnlyIfCertificateIsLikely(t *testing.T) {
 		"held":            {time.Minute, 0, false, repeated},
 		"held at first":   {300 * ms, 0, false, repeated},
 		"never held":      {0, 0, false, patient[:1]},
-		"a later attempt": {time.Minute, 1, false, once},
+		"a later attempt": {time.Minute, 1, false, repeated},
 		"a report":        {0, 1, true, patient},
 	} {
 		rule := forwarding.Rule{Stage: stage}
