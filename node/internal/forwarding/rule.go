@@ -33,8 +33,10 @@ const (
 	earliestRequest = time.Second // into the attempt
 	firstPause      = 500 * time.Millisecond
 
-	// longestHold is in stages. Each held copy occupies a validator, and attempts and writes can overlap without end.
+	// longestHold is in stages. Each held copy occupies a validator, and attempts can overlap without end.
 	longestHold = 15
+	// longestWrite is how long copies wait for the disk. Until then, peers can get neither them nor the certificate.
+	longestWrite = 500 * time.Millisecond
 )
 
 // Facts is what a node knows when it decides.
@@ -116,16 +118,20 @@ func (r *Rule) Decide(f Facts) (d Decision) {
 		d.Copies = Hold
 		d.decideAgainBy(lastThird)
 	}
-	r.limitHold(f.Now, &d)
+	r.limitHold(f, &d)
 	return d
 }
 
 // limitHold replaces a Hold that has lasted too long.
-func (r *Rule) limitHold(now time.Time, d *Decision) {
-	if r.holdUntil.IsZero() {
-		r.holdUntil = now.Add(longestHold * r.Stage)
+func (r *Rule) limitHold(f Facts, d *Decision) {
+	longest := longestHold * r.Stage
+	if !f.Unfinished {
+		longest = longestWrite
 	}
-	if d.Copies == Hold && !now.Before(r.holdUntil) {
+	if until := f.Now.Add(longest); r.holdUntil.IsZero() || until.Before(r.holdUntil) {
+		r.holdUntil = until
+	}
+	if d.Copies == Hold && !f.Now.Before(r.holdUntil) {
 		d.Copies = Forward
 	}
 	if d.Copies != Hold {

@@ -61,7 +61,7 @@ func TestRuleHoldsCopiesUntilAttemptFinishesOrStalls(t *testing.T) {
 			300 * ms, func(f *facts) { f.Unfinished, f.AllHearAll = false, false }, forwarding.Forward, 0,
 		},
 		"finished, but not written": {
-			300 * ms, func(f *facts) { f.Unfinished, f.Writing = false, true }, forwarding.Hold, 7800 * ms,
+			300 * ms, func(f *facts) { f.Unfinished, f.Writing = false, true }, forwarding.Hold, 800 * ms,
 		},
 		"finished, but the journal fails": {
 			300 * ms, func(f *facts) { f.Unfinished, f.Unwritable = false, true }, forwarding.Forward, 0,
@@ -129,12 +129,30 @@ func TestNoCopyIsHeldForMoreThanFifteenStages(t *testing.T) {
 	rule := forwarding.Rule{Stage: stage}
 	var forwarded []time.Duration
 	for now := time.Duration(0); now < 20*time.Second; now += stage {
-		if rule.Decide(forwarding.Facts{Now: at(now), AllHearAll: true, Writing: true}).Copies == forwarding.Forward {
+		f := waiting(now)
+		f.Start, f.End, f.Progress.Observed = f.Now, f.Now.Add(15*time.Second), f.Now // one attempt follows another
+		if rule.Decide(f).Copies == forwarding.Forward {
 			forwarded = append(forwarded, now)
 		}
 	}
 	if want := []time.Duration{15 * stage, 31 * stage}; !slices.Equal(forwarded, want) {
 		t.Errorf("forwarded after %v, want %v", forwarded, want)
+	}
+}
+
+// Peers can't request a certificate until it is on disk.
+func TestSlowWriteReleasesCopies(t *testing.T) {
+	t.Parallel()
+	rule := forwarding.Rule{Stage: stage}
+	rule.Decide(waiting(100 * ms))
+	for _, step := range []struct {
+		now  time.Duration
+		want forwarding.Verdict
+	}{{200 * ms, forwarding.Hold}, {699 * ms, forwarding.Hold}, {700 * ms, forwarding.Forward}} {
+		f := forwarding.Facts{Now: at(step.now), AllHearAll: true, Writing: true}
+		if got := rule.Decide(f).Copies; got != step.want {
+			t.Errorf("after %v: got verdict %d, want %d", step.now, got, step.want)
+		}
 	}
 }
 
