@@ -31,7 +31,7 @@ main() {
   local recorded release latest
   mapfile -t recorded < <(basename -a test/released/testdata/*/)
   if [ "${FULL:-}" != true ]; then
-    release=$(trusted_git rev-list --max-count 1 "${recorded[@]}") ||
+    release=$(trusted_git rev-list --topo-order --max-count 1 "${recorded[@]}") ||
       die "a release is missing from this clone: run git fetch --unshallow"
     recorded=("$release")
   fi
