@@ -150,10 +150,10 @@ func (l *link) TopicPeers() []peer.ID {
 // AddressOf returns a peer's signer address, or zero if it has none.
 func (l *link) AddressOf(id peer.ID) signing.Address { return l.addresses.of(id) }
 
-// HeardSince reports whether anything has arrived from a peer since t.
+// HeardSince reports whether gossip has arrived from a peer since t.
 func (l *link) HeardSince(id peer.ID, t time.Time) bool { return !l.network.LastHeard(id).Before(t) }
 
-// longestSilence returns how long the quietest of the TopicPeers has sent nothing.
+// longestSilence returns how long the quietest of the TopicPeers has sent no gossip.
 func (l *link) longestSilence() (longest time.Duration) {
 	for _, id := range l.TopicPeers() {
 		longest = max(longest, time.Since(l.network.LastHeard(id)))
