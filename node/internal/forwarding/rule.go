@@ -125,7 +125,7 @@ func (r *Rule) Decide(f Facts) (d Decision) {
 // limitHold replaces a Hold that has lasted too long.
 func (r *Rule) limitHold(f Facts, d *Decision) {
 	longest := longestHold * r.Stage
-	if !f.Unfinished {
+	if f.Writing {
 		longest = longestWrite
 	}
 	if until := f.Now.Add(longest); r.holdUntil.IsZero() || until.Before(r.holdUntil) {

@@ -63,6 +63,9 @@ func TestRuleHoldsCopiesUntilAttemptFinishesOrStalls(t *testing.T) {
 		"finished, but not written": {
 			300 * ms, func(f *facts) { f.Unfinished, f.Writing = false, true }, forwarding.Hold, 800 * ms,
 		},
+		"writing, while another attempt is unfinished": {
+			300 * ms, func(f *facts) { quorum(f); f.Writing = true }, forwarding.Hold, 800 * ms,
+		},
 		"finished, but the journal fails": {
 			300 * ms, func(f *facts) { f.Unfinished, f.Unwritable = false, true }, forwarding.Forward, 0,
 		},
