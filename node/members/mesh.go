@@ -11,7 +11,7 @@ import (
 
 // HearsAll reports whether this node's peers are exactly the other members, and none is silent or has an overdue
 // status heartbeat (rule 5.2). peers lists every peer on this node's topics, and silence is how long the quietest of
-// them has sent nothing.
+// them has sent no gossip.
 func (m *Members) HearsAll(now time.Time, peers []signing.Address, silence time.Duration) bool {
 	term := m.policy.At(now)
 	if term.Open || !term.Has(m.self) || len(peers) != len(term.Members)-1 {

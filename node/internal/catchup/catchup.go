@@ -29,7 +29,7 @@ type Peers interface {
 	TopicPeers() []peer.ID
 	// AddressOf returns a peer's signer address, or zero if it has none.
 	AddressOf(id peer.ID) signing.Address
-	// HeardSince reports whether anything has arrived from a peer since t.
+	// HeardSince reports whether gossip has arrived from a peer since t.
 	HeardSince(id peer.ID, t time.Time) bool
 	// Request sends a request to one of a peer's services, and returns the response.
 	Request(ctx context.Context, id peer.ID, protocol string, request []byte) ([]byte, error)

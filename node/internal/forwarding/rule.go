@@ -3,8 +3,9 @@
 //
 // Every node sends its own messages directly to all its peers, so copies only bridge missing connections. If no member
 // knows of one, nodes hold their copies back, in case a connection has failed silently. The cost is that such a failure
-// delays a round by a second or two, and that a lost packet must be retransmitted. A busy node drops its copies at once,
-// so if several connections fail together, it can lose rounds until it detects that.
+// delays a round by a second or two, and that a lost packet must be retransmitted. If neither a node nor the peers that
+// it still hears have a price, it may not notice the attempt, and gets the certificate by catching up. A busy node drops
+// its copies at once, so if several connections fail together, it can lose rounds until it detects that.
 //
 // Rule makes the decision, and Gate applies it to the waiting messages.
 package forwarding
@@ -156,7 +157,7 @@ func (r *Rule) follow(f Facts, d *Decision) {
 		d.decideAgainBy(stalls)
 		return
 	}
-	// Otherwise this is probably an outage, and there is no certificate to get.
+	// Without a report or dropped copies, there is probably no certificate to get, so one request is enough.
 	worthRepeating := f.Progress.Proposed || mayHaveDropped
 	if !f.Progress.Expected || r.asked && !worthRepeating {
 		return
