@@ -25,7 +25,8 @@ func TestOneWrongExchangeDoesNotMoveMedian(t *testing.T) { //nolint:paralleltest
 	const rounds, wrongExchange = 6, "kraken"
 	var clock atomic.Int64 // virtual time, in nanoseconds
 	var over atomic.Bool
-	now := func() time.Time { return time.Unix(0, clock.Load()) }
+	// Prices change in the middle of a round. At its start, some nodes would get the old price and some the new.
+	now := func() time.Time { return time.Unix(0, clock.Load()).Add(15 * time.Second) }
 	replay, err := source.NewReplay(source.Recorded(), []price.Pair{"ETH-USD"}, 30*time.Second, now)
 	if err != nil {
 		t.Fatal(err)
