@@ -63,7 +63,7 @@ func (p *parser) warnOfUnusedEntries(name string, file *feeds.File, c *Config) {
 func (p *parser) warnOfIdleTolerance(file *feeds.File, c *Config) {
 	defaults := c.feedSettings(false).Defaults // these have no tolerance, so a feed's is its own
 	fits := func(f feeds.Feed) bool {
-		return source.Rule(f.Rule) == source.Median && len(f.Sources) >= feeds.MinTolerant
+		return f.Rule == feeds.Median && len(f.Sources) >= feeds.MinTolerant
 	}
 	var isInherited, isUsed bool
 	for _, pair := range c.Pairs {
@@ -122,7 +122,7 @@ func (c *Config) feedSettings(hasThreshold bool) feeds.Settings {
 	return feeds.Settings{
 		Exchanges:    exchanges,
 		Pairs:        c.Pairs,
-		Defaults:     feeds.Defaults(c.Sources, string(c.PriceRule), c.MinimumSources),
+		Defaults:     feeds.Defaults(c.Sources, feeds.RuleOrFirst(c.PriceRule), c.MinimumSources),
 		MaxDeviation: c.MaxDeviation,
 		HasThreshold: hasThreshold,
 		Secret:       c.lookUpSecret,

@@ -28,8 +28,8 @@ type File struct {
 // Feed says how to price one pair.
 type Feed struct {
 	Pair      price.Pair
-	Sources   []Ref  // starting with the primary source
-	Rule      string // "first" or "median"
+	Sources   []Ref // starting with the primary source
+	Rule      Rule
 	Minimum   int    // sources that must return a price; if 0, only the rule applies
 	Tolerance uint64 // ppm; see GP_MEDIANTOLERANCE
 	Bounds    Bounds
@@ -103,7 +103,7 @@ func (r Ref) Allows(market price.Pair, usual []string) bool {
 
 // Defaults returns the feed for pairs that have no entry, from GP_SOURCES, GP_PRICERULE and
 // GP_MINIMUMSOURCES. An invalid item becomes a source with an empty name.
-func Defaults(sources []string, rule string, minimum int) Feed {
+func Defaults(sources []string, rule Rule, minimum int) Feed {
 	defaults := Feed{Rule: rule, Minimum: minimum}
 	for _, text := range sources {
 		ref, _ := ParseRef(text)
@@ -146,7 +146,7 @@ func (f *File) Leg(from, to string, defaults Feed) Feed {
 	if !hasPair && (hasInverse || quoteRank(from) > quoteRank(to)) {
 		pair = inverse
 	}
-	defaults.Rule = "median"                    // under first, one exchange would set the price of every converted pair
+	defaults.Rule = Median                      // under first, one exchange would set the price of every converted pair
 	defaults.Minimum = min(defaults.Minimum, 2) // a higher minimum was meant to include converted sources
 	leg := f.Feed(pair, defaults)
 	leg.Sources = slices.DeleteFunc(leg.Sources, func(r Ref) bool { return r.Via != "" })

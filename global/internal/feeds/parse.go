@@ -96,16 +96,16 @@ func (p *parser) addEntry(v value) {
 	keys := p.fields(v, "sources", "rule", "tolerance", "min_sources", "min", "max", "threshold", "symbols")
 	feed := Feed{
 		Sources:   slices.Clone(p.Defaults.Sources),
-		Rule:      scalar(d, keys["rule"], parseRule),
+		Rule:      scalar(d, keys["rule"], ParseRule),
 		Tolerance: scalar(d, keys["tolerance"], p.parseTolerance),
 		Bounds:    p.parseBounds(keys),
 		Threshold: scalar(d, keys["threshold"], p.parseThreshold),
 	}
 	if feed.Tolerance > 0 {
-		if feed.Rule == "first" {
+		if feed.Rule == First {
 			p.failf(keys["tolerance"], "it applies only to the median rule: remove it, or change the rule")
 		}
-		feed.Rule = "median"
+		feed.Rule = Median
 	}
 	if keys["sources"].isSet() {
 		feed.Sources = p.parseRefs(keys["sources"], pair)
@@ -134,13 +134,6 @@ func (p *parser) parseBounds(keys map[string]value) Bounds {
 		p.failf(keys["max"], "want at least %s, the value of min", b.Min)
 	}
 	return b
-}
-
-func parseRule(text string) (string, error) {
-	if rule := strings.ToLower(text); rule == "first" || rule == "median" {
-		return rule, nil
-	}
-	return "", errors.New("want first or median")
 }
 
 func (p *parser) parseTolerance(text string) (uint64, error) {

@@ -9,13 +9,13 @@ import (
 
 // independent returns one result per independent source. A wrong leg makes all of its sources wrong in the same
 // way, so those that share a doubtful leg count as one: the one with their median price, or the primary source.
-func (r rule) independent(results []Result, ppm uint64) []Result {
+func independent(rule feeds.Rule, results []Result, ppm uint64) []Result {
 	for _, leg := range doubtfulLegs(results, ppm) {
 		usesLeg := func(s Result) bool { return legOf(s) == leg }
 		group := filter(results, func(s Result) bool { return usesLeg(s) && !isAbsent(s) })
 		median := agreementOf(group, 0).median
 		kept := slices.IndexFunc(group, func(s Result) bool { return s.Price == median })
-		if r != medianRule && usesLeg(results[0]) {
+		if rule == feeds.First && usesLeg(results[0]) {
 			kept = 0
 		}
 		first := slices.IndexFunc(results, usesLeg)
@@ -64,7 +64,7 @@ func isTrusted(leg *price.Quote, ppm uint64) bool {
 // because a leg's own sources are all direct.
 func isConfirmed(results []Result, p price.Price, ppm uint64) bool {
 	agreeing := filter(results, func(s Result) bool { return s.Price.Within(p, ppm) })
-	return len(medianRule.independent(agreeing, ppm)) >= 2
+	return len(independent(feeds.Median, agreeing, ppm)) >= 2
 }
 
 // isOpposedByDirect reports whether more direct sources agree on another price than on p, which may be zero.

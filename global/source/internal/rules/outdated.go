@@ -1,5 +1,7 @@
 package rules
 
+import "github.com/gossip-price/gossip-price/global/internal/feeds"
+
 // errOutdated replaces a reused result that the live ones contradict. Unlike a failed source, it has no vote.
 var errOutdated error = &discardedError{
 	reason: "the live sources contradict a reused response, and refresh delays the next one",
@@ -55,7 +57,7 @@ func countLiveVotes(reused Result, results []Result, ppm uint64) (agreeing, oppo
 // The pause lasts until the next refresh, even if the market really moved. Two working sources without refresh avoid
 // it. With a min_sources of 2, the pair instead pauses whenever no reused price confirms the only live one.
 func (pr *Pricer) checksLoneSource(reused Result, inputs []Input, results []Result, ppm uint64) bool {
-	if rule(pr.Rule) == medianRule || pr.Minimum > 1 { // these already distrust a lone source
+	if pr.Rule == feeds.Median || pr.Minimum > 1 { // these already distrust a lone source
 		return false
 	}
 	unmetered := 0

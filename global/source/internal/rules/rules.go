@@ -88,7 +88,7 @@ func (pr *Pricer) Quote(inputs []Input, ppm uint64) *Quote {
 func (pr *Pricer) Decide(results []Result, ppm uint64) (p price.Price, err error) {
 	p = pr.tolerantMedian(results, ppm)
 	if p.IsZero() {
-		p, err = rule(pr.Rule).combine(results, pr.Minimum, ppm, pr.objectors)
+		p, err = combine(pr.Rule, results, pr.Minimum, ppm, pr.objectors)
 		if err != nil {
 			return price.Price{}, err
 		}

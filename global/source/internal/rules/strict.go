@@ -6,13 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/price"
 )
-
-// rule is a value of GP_PRICERULE. Anything but medianRule means the first rule.
-type rule string
-
-const medianRule rule = "median"
 
 var (
 	errSourceFailed = errors.New("a required source has no price") // that source's own error says why
@@ -32,16 +28,16 @@ func (e tooFewError) Error() string {
 
 // combine applies the strict rule to the sources' results for a pair. Prices agree if they are within ppm. objectors
 // are the sources that have contradicted the primary source since the pair last had a price.
-func (r rule) combine(results []Result, minimum int, ppm uint64, objectors []string) (price.Price, error) {
+func combine(rule feeds.Rule, results []Result, minimum int, ppm uint64, objectors []string) (price.Price, error) {
 	// 1. Enough sources must have a price. Under the first rule, the primary source must be one of them.
 	priced := agreementOf(results, ppm).priced
 	if priced == 0 {
 		return price.Price{}, errSourceFailed
 	}
-	if r != medianRule && !hasPrice(results[0]) {
+	if rule == feeds.First && !hasPrice(results[0]) {
 		return price.Price{}, errSourceFailed
 	}
-	if r == medianRule && minimum == 0 {
+	if rule == feeds.Median && minimum == 0 {
 		minimum = min(2, len(results)) // a median of one would let the last remaining source set the price
 	}
 	if priced < minimum {
@@ -49,7 +45,7 @@ func (r rule) combine(results []Result, minimum int, ppm uint64, objectors []str
 	}
 
 	// 2. The sources vote. The outcome stands, unless a wrong leg may have decided it.
-	p, err := r.vote(results, ppm, objectors)
+	p, err := vote(rule, results, ppm, objectors)
 	legMayHaveDecided := len(doubtfulLegs(results, ppm)) > 0 && isOpposedByDirect(results, p, ppm)
 	if !legMayHaveDecided {
 		return p, err
@@ -58,7 +54,7 @@ func (r rule) combine(results []Result, minimum int, ppm uint64, objectors []str
 	// 3. Repeat the vote among independent sources, so that those that share a leg can't outvote two direct sources
 	// that agree. Accept the result only if two direct sources support it, because merging votes can also remove
 	// the sources that rejected an outlier.
-	p, _ = r.vote(r.independent(results, ppm), ppm, objectors)
+	p, _ = vote(rule, independent(rule, results, ppm), ppm, objectors)
 	hasDirectSupport := countNear(filter(results, isDirect), p, ppm) >= 2
 	if hasDirectSupport && !isOpposedByDirect(results, p, ppm) {
 		return p, nil
@@ -68,11 +64,14 @@ func (r rule) combine(results []Result, minimum int, ppm uint64, objectors []str
 
 // vote gives each result one vote. It rejects a price that rests only on one doubtful leg, if a source outside that
 // leg has a price too.
-func (r rule) vote(results []Result, ppm uint64, objectors []string) (p price.Price, err error) {
-	if r == medianRule {
-		p, err = medianOf(results, ppm)
-	} else {
+func vote(rule feeds.Rule, results []Result, ppm uint64, objectors []string) (p price.Price, err error) {
+	switch rule {
+	case feeds.First:
 		p, err = primaryOf(results, ppm, objectors)
+	case feeds.Median:
+		p, err = medianOf(results, ppm)
+	default:
+		err = fmt.Errorf("unknown price rule %q", rule)
 	}
 	if err != nil {
 		return p, err

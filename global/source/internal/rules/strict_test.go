@@ -45,6 +45,7 @@ func TestRulesHandleFewOrDisagreeingSources(t *testing.T) {
 		{median, "0.9 0.901 - -", "0.9"},
 		{median, "100 100000 - -", "disagree"},
 		{median, "100 100000 100.5 100.7", "100.5"},
+		{feeds.Feed{Rule: "mean"}, "100 100 100 100", "unknown price rule"},
 	} {
 		t.Run(fmt.Sprint(c.feed.Rule, " ", c.feed.Minimum, " ", c.results), func(t *testing.T) {
 			t.Parallel()
