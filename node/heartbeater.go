@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -60,31 +61,26 @@ func newHeartbeater(
 	}
 }
 
-// sharedSettings returns the settings that must match across a network, by name. Other nodes compare the
-// values as strings, so their format must not change. With a roster file, Members.Heartbeat substitutes the
-// current round's members and quorum.
+// sharedSettings returns the settings that must match across a network, by name: those with the tag "compared", and
+// the version of a shared feeds file. Other nodes compare the values as strings, so their format must not change.
+// With a roster file, Members.Heartbeat substitutes the current round's members and quorum.
 func sharedSettings(cfg config.Config) map[string]string {
 	list := func(items any) string { return strings.Trim(fmt.Sprint(items), "[]") }
-	values := map[string]any{
+	ppm := func(parts uint64) string { return fmt.Sprintf("%d ppm", parts) }
+	settings := map[string]string{
 		"GP_SIGNERS":            list(cfg.Signers),
 		"GP_PAIRS":              list(cfg.Pairs),
-		"GP_MINIMUMSIGNERCOUNT": cfg.MinimumSignerCount,
-		"GP_MAXDEVIATION":       fmt.Sprintf("%d ppm", cfg.MaxDeviation),
-		"GP_DEVIATIONTHRESHOLD": fmt.Sprintf("%d ppm", cfg.DeviationThreshold),
-		"GP_HEARTBEAT":          cfg.Heartbeat,
-		"GP_FETCHPRICEINTERVAL": cfg.FetchPriceInterval,
-		"GP_CLOCKSKEW":          cfg.ClockSkew,
-		"GP_SETTLEPERIOD":       cfg.SettlePeriod,
-		"GP_FLUSHINTERVAL":      cfg.FlushInterval,
+		"GP_MINIMUMSIGNERCOUNT": strconv.Itoa(cfg.MinimumSignerCount),
+		"GP_MAXDEVIATION":       ppm(cfg.MaxDeviation),
+		"GP_DEVIATIONTHRESHOLD": ppm(cfg.DeviationThreshold),
+		"GP_HEARTBEAT":          cfg.Heartbeat.String(),
+		"GP_FETCHPRICEINTERVAL": cfg.FetchPriceInterval.String(),
+		"GP_CLOCKSKEW":          cfg.ClockSkew.String(),
+		"GP_SETTLEPERIOD":       cfg.SettlePeriod.String(),
+		"GP_FLUSHINTERVAL":      cfg.FlushInterval.String(),
 	}
 	if cfg.QuorumTolerance > cfg.MaxDeviation { // otherwise the node decides like a release without this setting
-		values["GP_QUORUMTOLERANCE"] = fmt.Sprintf("%d ppm", cfg.QuorumTolerance)
-	}
-	settings := map[string]string{}
-	for _, name := range config.Tagged("compared") {
-		if value, isSet := values[name]; isSet {
-			settings[name] = fmt.Sprint(value)
-		}
+		settings["GP_QUORUMTOLERANCE"] = ppm(cfg.QuorumTolerance)
 	}
 	if cfg.SharedFeeds && cfg.Feeds != nil { // a node with its own file reports nothing, and so differs from nobody
 		settings["GP_SHAREDFEEDS"] = "version " + cfg.Feeds.Version

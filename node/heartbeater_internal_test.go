@@ -2,6 +2,7 @@ package node
 
 import (
 	"maps"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +34,17 @@ func TestHeartbeatsAlignOnlyWithShortRounds(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestHeartbeatReportsExactlyTheComparedSettings(t *testing.T) {
+	t.Parallel()
+	cfg := config.Default()
+	cfg.QuorumTolerance = 2 * cfg.MaxDeviation // otherwise it is left out
+	got := slices.Sorted(maps.Keys(sharedSettings(cfg)))
+	want := slices.Sorted(slices.Values(config.Tagged("compared")))
+	if !slices.Equal(got, want) {
+		t.Errorf("sharedSettings in heartbeater.go reports\n%v\nbut these settings have the tag \"compared\":\n%v", got, want)
+	}
 }
 
 // Released nodes compare these strings with their own.
