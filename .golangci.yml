@@ -164,7 +164,7 @@ linters:
       - path: ^consensus/store/journal\.go$
         linters: [sqlclosecheck]
       # Examples are written the way their readers would write them.
-      - path: ^docs/examples/
+      - path: ^docs/examples/|/example_test\.go$
         linters: [depguard, forbidigo]
       # The few white-box tests are marked by their file names.
       - path: (export|internal)_test\.go$

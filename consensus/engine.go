@@ -1,10 +1,3 @@
-// Package consensus implements the gossip-price protocol as a pure state machine. It performs no I/O, and the
-// caller passes in the current time. The specification is docs/internals/protocol.md, and comments cite its
-// numbered rules.
-//
-// To follow a round, read two files from top to bottom. In receive.go, prices, observations, reports and
-// attestations enter the [Engine]. In turns.go, the node proposes and co-signs reports, and a quorum of
-// attestations turns a report into a [Certificate]. catchup.go fetches certificates that the node missed.
 package consensus
 
 import (

@@ -1,5 +1,8 @@
 // Package global contains what all other packages share: protocol names, sentinel errors, and small helpers
 // for text, formatting, files and waiting. It has no state and imports no other package of this module.
+//
+// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// [github.com/gossip-price/gossip-price/node/api].
 package global
 
 import (

@@ -1,6 +1,9 @@
 // Package gossip transports opaque messages between the nodes of one network over libp2p. It is independent
 // of prices and signer addresses.
 //
+// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// [github.com/gossip-price/gossip-price/node/api].
+//
 // To use it, call NewHost, New and Network.Run. After Run returns, call Network.Close and then close the
 // host.
 //

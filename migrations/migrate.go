@@ -1,6 +1,9 @@
 // Package migrations applies the schema in schema.hcl to a Postgres database, using the Atlas library, and
 // creates the database role for nodes (see package grants).
 //
+// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// [github.com/gossip-price/gossip-price/node/api].
+//
 // Migrations are additive. Except for the conversions that Options requests, an existing object is never
 // dropped or altered. If it differs from schema.hcl, that is a warning, or an error if it endangers the nodes' rows.
 // Tables, columns, indexes, check constraints and comments that the user has added are left untouched.

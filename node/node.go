@@ -1,10 +1,3 @@
-// Package node assembles and runs a gossip node, which observes prices, co-signs reports and stores the
-// prices that a quorum signed. It also implements the bootstrap node.
-//
-// A price flows through four components: the observer fetches it, the signer collects a quorum, the keeper
-// writes the certificate to the journal, and the writer (in internal/writer) stores the row in the database.
-// docs/internals/architecture.md has a diagram of these and the other components.
-// Rule numbers refer to docs/internals/protocol.md.
 package node
 
 import (

@@ -1,15 +1,18 @@
-// Package roster defines the members and the quorum of each round. Nodes, relays and price consumers all read
-// them from the same file:
+// Package roster tells an application whose signatures to accept. It reads a network's roster file, which defines the
+// members and the quorum of each round:
 //
 //	quorum=3
-//	quorum=4 from=2026-12-24T12:00:00Z
-//	0xaf.. until=2026-12-26T12:00:00Z   # node1
-//	0x1d..                              # node2
-//	0x4d.. from=2026-12-24T12:00:00Z    # node5
+//	0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf until=2026-12-24T12:00:00Z  # node1
+//	0x91C57F34a4f6C45127bdD511ff4bEc9ee6dEA0CE                             # node2
+//	0x9A475dbe1c6d2b2431dA28aBc2e0a0BE146D2007                             # node3
+//	0xB1f061E9F239251CF65E20413d78620d66dB53c5                             # node4
+//	0xD36cECE2a88965E1Ea7A998D9bB1D561f4E72e3D from=2026-12-24T12:00:00Z   # node5
 //
-// [Parse] parses a roster, [Roster.At] looks up a round, and [File] reloads a roster file when it changes.
-// Parse also accepts lists, CSV, and names next to addresses. [Normalize] converts those to the canonical
-// form shown above.
+// [Open] reads the file, and [File.Watch] reloads it when it changes. [Parse] reads a roster from anywhere else. To
+// verify prices, use either result as the Dated field of a [github.com/gossip-price/gossip-price/consensus.Policy].
+// [Roster.At] looks up a round's members.
+//
+// Parse also accepts lists, CSV, and names next to addresses. [Normalize] converts those to the form shown above.
 package roster
 
 import (

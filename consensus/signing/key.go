@@ -1,6 +1,12 @@
-// Package signing implements the protocol's cryptography: keys, addresses, EIP-712 digests, signatures and
-// Merkle trees. Stored proofs depend on these formats, so they must not change. Any tool that supports
-// EIP-712 and secp256k1 public key recovery can verify the signatures.
+// Package signing identifies a network's members, and holds a node's key.
+//
+// An [Address] is a member's Ethereum address, and a [Digest] is a price's ID. [ParseAddress] and [ParseDigest] read
+// them from text. [LoadOrCreateKey] and [OpenKey] return the [Key] of an embedded node. To verify a price, use
+// [github.com/gossip-price/gossip-price/consensus.Verifier], which calls this package.
+//
+// The rest is the protocol's cryptography: EIP-712 digests, signatures and Merkle trees. Stored proofs depend on these
+// formats, so they must not change. Any tool that supports EIP-712 and secp256k1 public key recovery can verify the
+// signatures.
 package signing
 
 import (

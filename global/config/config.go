@@ -1,5 +1,11 @@
-// Package config loads and validates the settings of a node or relay from GP_ environment variables. It
-// reports all invalid settings in a single error.
+// Package config provides the settings for an embedded node, which [github.com/gossip-price/gossip-price/node.Serve] runs.
+//
+// [Load] reads the GP_ environment variables and the files that they name. [Parse] takes the same names from a map,
+// and reads no file:
+//
+//	cfg, err := config.Parse(map[string]string{"GP_PAIRS": "ETH-USD,BTC-USD", "GP_FETCHPRICEINTERVAL": "15s"})
+//
+// Both report all invalid settings in a single error. docs/reference/settings.md and [Settings] list the names.
 package config
 
 import (

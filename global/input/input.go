@@ -2,6 +2,9 @@
 // settings, flags, the API and file readers so that they all accept the same formats. The formats are
 // documented in docs/reference/input.md.
 //
+// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// [github.com/gossip-price/gossip-price/node/api].
+//
 // Whitespace around a value is ignored. Errors wrap global.ErrMalformed and state the cause or the expected
 // format. They never quote the input, which may be a secret, although errors about numbers and times may show
 // how it was interpreted.

@@ -1,6 +1,13 @@
-// Package price defines Price, a fixed-point decimal, and Pair, the market that a price belongs to.
+// Package price compares, converts and formats prices without floating point.
 //
-// Prices are never floats. Messages, signatures and database tables all carry the exact decimal value.
+// A [Price] is an exact decimal with 18 places, the same value that messages, signatures and database tables carry.
+// [Parse] reads one, [Price.String] and [Price.Fixed] format it, and [Price.Compare] and [Price.Within] compare two.
+// For other arithmetic, convert it to an integer:
+//
+//	word := p.Word()
+//	fmt.Println(new(big.Int).SetBytes(word[:]))
+//
+// A [Pair] such as "ETH-USD" is the market that a price belongs to. A [Quote] is what a source gives a node.
 package price
 
 import (

@@ -1,6 +1,9 @@
 // Package columns defines the columns of the prices table and converts between their text form and
 // consensus.Row. SQL statements and the privileges of node roles are generated from these definitions. See
 // the top of migrations/schema.hcl for how to add a column.
+//
+// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// [github.com/gossip-price/gossip-price/node/api].
 package columns
 
 import (

@@ -1,14 +1,3 @@
-// Package api implements a node's HTTP API, and the client that the CLI uses to call it.
-//
-// A request passes through these files:
-//
-//  1. routes.go defines the route table and the handling that all routes share.
-//  2. query.go parses the parameters.
-//  3. prices.go, candles.go, pairs.go, rounds.go or status.go queries the Node. Expensive work waits in a
-//     queue first.
-//  4. response.go writes the JSON result or error, or csv.go streams a file.
-//
-// server.go handles listening and shutdown, stream.go serves events, and openapi.go documents the routes.
 package api
 
 import (

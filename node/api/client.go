@@ -40,7 +40,8 @@ const (
 	bytesPerValue = 32
 )
 
-// Client is an HTTP client for a node's API. It is safe for concurrent use.
+// Client is an HTTP client for a node's API. It verifies nothing: the package comment shows how to. It is safe for
+// concurrent use.
 type Client struct {
 	base string
 	http http.Client
@@ -239,8 +240,8 @@ func (c *Client) missingPort() bool {
 const maxSilence = 3 * keepAlive
 
 // Follow reads /v1/stream until ctx is canceled, the stream ends or a callback fails, and returns the cause.
-// It calls opened once the stream is established, then onPrice whenever a price is signed by a quorum or
-// stored. Both callbacks run on the caller's goroutine.
+// It calls opened, unless that is nil, once the stream is established. It then calls onPrice whenever a price is
+// signed by a quorum or stored. Both callbacks run on the caller's goroutine.
 func (c *Client) Follow(ctx context.Context, opened func() error, onPrice func(consensus.Row) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -265,8 +266,10 @@ func (c *Client) readStream(
 	if resp.Header.Get("Content-Type") != mediaStream {
 		return c.streamError(resp)
 	}
-	if err := opened(); err != nil {
-		return err
+	if opened != nil {
+		if err := opened(); err != nil {
+			return err
+		}
 	}
 	lines := bufio.NewScanner(resp.Body)
 	lines.Buffer(nil, maxMessage)

@@ -1,6 +1,9 @@
 // Package dashboard serves a node's status page and HTML API reference. Both are rendered on the server and
 // load nothing from other hosts.
 //
+// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// [github.com/gossip-price/gossip-price/node/api].
+//
 // The status page works without JavaScript. Its script only keeps it current, by fetching the page again and
 // patching the DOM. All links are relative, so the page works behind a proxy under any path prefix. Text
 // received from other nodes is always escaped.

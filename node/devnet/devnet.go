@@ -1,6 +1,9 @@
 // Package devnet runs a complete network in one process. The bootstrap node and the gossip nodes are real
 // libp2p hosts on loopback, and each gossip node has its own key and journal. No external services are
 // required.
+//
+// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// [github.com/gossip-price/gossip-price/node/api].
 package devnet
 
 import (

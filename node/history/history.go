@@ -2,6 +2,9 @@
 // does no I/O and gets the time from its caller. Memory use is capped at MaxBytes by evicting the oldest
 // attempts, which also expire after a few days.
 //
+// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// [github.com/gossip-price/gossip-price/node/api].
+//
 // A round can be as short as one second, with 1,000 prices from each of 31 observers. The write path
 // (Fetched, Certified, Ended) therefore does little more than store its arguments, and leaves the work to
 // queries such as Latest and Rounds.

@@ -1,6 +1,9 @@
 // Package members tracks a network's members through their status heartbeats. It does no I/O and reads no
 // clock: callers pass in the time. Rule numbers refer to docs/internals/protocol.md.
 //
+// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// [github.com/gossip-price/gossip-price/node/api].
+//
 // heartbeat.go creates and receives heartbeats. The other files derive state from each member's latest
 // heartbeat: whose turn it is to write to the database (store.go), member status (network.go), clocks (clock.go),
 // roster agreement (rosters.go), keys that are in use twice (duplicates.go), network problems (problems.go),

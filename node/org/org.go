@@ -1,6 +1,9 @@
 // Package org manages an organization: a directory containing a network's keys, its roster, the settings for
 // each node, and a Compose file that runs them. [New] creates the directory, and [Change] changes its members
 // or quorum.
+//
+// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// [github.com/gossip-price/gossip-price/node/api].
 package org
 
 import (

@@ -2,6 +2,9 @@
 // that it reads from: a price must be signed by a quorum of the contract's signers and, if a roster is
 // configured, by a quorum of the roster's members too.
 //
+// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// [github.com/gossip-price/gossip-price/node/api].
+//
 // A relay runs six kinds of goroutines:
 //
 //   - One follower per node verifies and caches prices (follow.go, internal/cache).

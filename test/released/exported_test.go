@@ -23,8 +23,18 @@ const (
 
 var notPublic = regexp.MustCompile(`^(test|docs)/|(^|/)internal(/|$)`)
 
+// forApplications lists the packages that applications are meant to use. The other public packages are implementation.
+var forApplications = []string{
+	"consensus", "consensus/roster", "consensus/signing", "global/config", "global/price", "node", "node/api",
+}
+
+// isForApplications reports whether a line of the list belongs to a package for applications.
+func isForApplications(line string) bool {
+	return slices.Contains(forApplications, line[:strings.IndexAny(line, ". ")])
+}
+
 // TestExportedNamesMatchList compares the exported names with the checked-in list, so that exporting a name is a
-// visible decision. With UPDATE_DOCS=1 it adds new names to the list. It never removes a line.
+// visible decision. With UPDATE_DOCS=1 it adds the new names of the packages for applications. It never removes a line.
 func TestExportedNamesMatchList(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(exportedList)
@@ -40,12 +50,17 @@ func TestExportedNamesMatchList(t *testing.T) {
 		t.Fatalf("These names are gone or changed:\n%s\nA released name must stay. If no release has the name, "+
 			"or the change is compatible, delete its line from test/released/%s.", strings.Join(gone, "\n"), exportedList)
 	}
+	added := without(exported, listed)
+	if rejected := slices.DeleteFunc(slices.Clone(added), isForApplications); len(rejected) > 0 {
+		t.Fatalf("These exported names are new in packages that are implementation:\n%s\nThose packages are kept only "+
+			"for compatibility. Unexport the names, or move them to an internal package.", strings.Join(rejected, "\n"))
+	}
 	if os.Getenv("UPDATE_DOCS") != "" {
 		slices.Sort(exported)
 		if err := os.WriteFile(exportedList, []byte(strings.Join(exported, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
-	} else if added := without(exported, listed); len(added) > 0 {
+	} else if len(added) > 0 {
 		t.Errorf("These exported names are new:\n%s\nOnce released, they can never change, so prefer an internal "+
 			"package. To export them, run:\nUPDATE_DOCS=1 go test -run TestExportedNamesMatchList ./test/released",
 			strings.Join(added, "\n"))

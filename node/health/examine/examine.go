@@ -1,6 +1,9 @@
 // Package examine implements the doctor command's checks. It tests a node's settings and the resources they
 // refer to: key, ports, peers, sources and database. It works whether or not the node is running, and it
 // never writes anything.
+//
+// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// [github.com/gossip-price/gossip-price/node/api].
 package examine
 
 import (

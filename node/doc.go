@@ -1,0 +1,25 @@
+// Package node runs a gossip-price node inside your program, for example to sign prices that only your program knows.
+// To read prices from a node that runs elsewhere, use [github.com/gossip-price/gossip-price/node/api] instead.
+//
+// [Serve] runs a node and its HTTP API until ctx is canceled. It takes the settings from [config.Load] or
+// [config.Parse], and its dependencies as [Parts]:
+//
+//	parts := node.Parts{
+//		Log:    slog.New(slog.DiscardHandler),
+//		Now:    time.Now,
+//		Source: fundSource{},
+//	}
+//	if err := node.Serve(ctx, cfg, parts, "my-app 1.0"); err != nil {
+//		fmt.Println(err)
+//	}
+//
+// Here fundSource implements [Source]. Without a Source, the node queries the exchanges in its settings. Set
+// Parts.Observe to be told of each signed price. [New] and [Node.Run] run a node without the HTTP API.
+//
+// # Inside a node
+//
+// A price flows through four components: the observer fetches it, the signer collects a quorum, the keeper
+// writes the certificate to the journal, and the writer (in internal/writer) stores the row in the database.
+// docs/internals/architecture.md has a diagram of these and the other components.
+// Rule numbers refer to docs/internals/protocol.md.
+package node

@@ -1,0 +1,75 @@
+package released_test
+
+import (
+	"go/doc/comment"
+	"go/parser"
+	"go/token"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const implementationNotice = "This package is implementation, and its exported names are kept only for compatibility."
+
+// A package either teaches an application how to use it, or says that it is implementation. go doc doesn't show
+// examples, so a package comment repeats their code, and this test keeps the copy true.
+func TestPackageCommentsSayWhomTheyAreFor(t *testing.T) {
+	t.Parallel()
+	list, err := os.ReadFile(exportedList)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(list)) {
+		dir, isPackage := strings.CutSuffix(line, " package\n")
+		if !isPackage {
+			continue
+		}
+		text := packageComment(t, dir)
+		isImplementation := !slices.Contains(forApplications, dir)
+		if got := strings.Contains(text, implementationNotice); got != isImplementation {
+			t.Errorf("the package comment of %s has %q: %t, want %t", dir, implementationNotice, got, isImplementation)
+		}
+		if !isImplementation {
+			checkCodeIsFromExamples(t, dir, text)
+		}
+	}
+}
+
+func packageComment(t *testing.T, dir string) (text string) {
+	t.Helper()
+	paths, _ := filepath.Glob(filepath.Join(root, dir, "*.go"))
+	for _, path := range paths {
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.PackageClauseOnly|parser.ParseComments)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text += file.Doc.Text()
+	}
+	return text
+}
+
+// checkCodeIsFromExamples checks that the lines of each code block in text are in the package's examples, in order.
+func checkCodeIsFromExamples(t *testing.T, dir, text string) {
+	t.Helper()
+	examples, err := os.ReadFile(filepath.Join(root, dir, "example_test.go"))
+	if err != nil || !strings.Contains(string(examples), "// Output:") {
+		t.Errorf("%s is for applications, but has no runnable example in example_test.go (%v)", dir, err)
+		return
+	}
+	for _, block := range new(comment.Parser).Parse(text).Content {
+		code, isCode := block.(*comment.Code)
+		if !isCode {
+			continue
+		}
+		rest := string(examples)
+		for line := range strings.Lines(code.Text) {
+			var found bool
+			if _, rest, found = strings.Cut(rest, strings.TrimSpace(line)); !found {
+				t.Errorf("the package comment of %s has a line that its example doesn't have there: %s", dir, line)
+				break
+			}
+		}
+	}
+}
