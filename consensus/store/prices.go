@@ -43,7 +43,7 @@ type Prices interface {
 	// Read returns the stored rows that a writer must check before inserting own: the rows for the same pairs
 	// and rounds, plus the rows whose IDs are in also.
 	//
-	// It returns at most 2*len(own) rows of the first kind, preferring those with the IDs in own (rule 8.4).
+	// It returns at most 2*len(own) rows of the first kind, preferring those with the IDs in own.
 	// Many rows for one pair and round can't crowd out the rows for others. The result is sorted in the order
 	// readers use, by created_time and then by ID (rule 8.6). Read uses a single statement unless the database
 	// is slow.

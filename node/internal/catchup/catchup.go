@@ -89,7 +89,8 @@ const (
 	// peerPoll is how often the syncer looks for new peers.
 	peerPoll = 3 * time.Second
 	// syncPage is the number of old rounds that a routine catch-up compares at a time. It covers a whole day if rounds
-	// last five minutes or more.
+	// last five minutes or more. Searching a day takes 20 minutes with 15-second rounds, and five hours with
+	// 1-second ones.
 	syncPage = 300
 	// maxCompared limits the peers whose last catch-up is remembered.
 	maxCompared = 256

@@ -168,6 +168,7 @@ func (r *Rule) follow(f Facts, d *Decision) {
 	d.decideAgainBy(r.nextAsk)
 }
 
+// stallTime returns when the unfinished attempt stalls. Rule 5.3 leaves the exact delay to each node.
 func (r *Rule) stallTime(f Facts) time.Time {
 	p := f.Progress
 	// A quorum suggests that the connections work, unless an observation arrived as a copy.

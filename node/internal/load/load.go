@@ -62,8 +62,8 @@ type Attempt struct {
 	Took     time.Duration // see [consensus.Pace]
 }
 
-// used returns the percentage of the time remaining after the fetch that the node needed to finish
-// (rule 6.1).
+// used returns the percentage of the time remaining after the fetch that the node needed to finish.
+// A heavy attempt that uses all of it is an overrun (rule 6.3).
 func (a Attempt) used() int {
 	if a.Took >= a.Length {
 		return overrun
