@@ -36,7 +36,8 @@
 #          with faulty providers and misleading fees.
 #        scripts/bench.sh relay fees DIR [COMMIT]
 #          Delay and cost of the relay's bids on the fee recordings in DIR, compared with COMMIT. The default is the
-#          last change of the bidding rule. docs/internals/benchmarks.md describes the recordings and what must improve.
+#          last change of the bidding rule. It fails if the results differ, unless a row is better and none is worse.
+#          parseRecording in node/relay/internal/sender/replay_test.go describes how to record fees.
 #        scripts/bench.sh input
 #          Parsing cost of each kind of input: at its typical size, at ten times that, and over its limit.
 #        scripts/bench.sh start [FLAG...]
@@ -65,7 +66,9 @@
 #         On recorded fees, a new sender starts a push at every block but the first and last 20, and polls once per
 #         block. A replacement needs 10% more, and an empty block includes nothing. The RPC's suggestion imitates
 #         Geth's, and is at least 0.001 gwei on Base and Optimism. A push that is unmined when the recording ends
-#         counts with its delay so far, and without a price.
+#         counts with its delay so far, and without a price. The recordings come from the GitHub repositories
+#         status-im/go-wallet-sdk (October 2025), krzhang/camcos (September 2022),
+#         daniel-sutd/transaction-fees-on-a-honeymoon (August 2021) and upavloff/taiko-fee-analysis (May 2022).
 # idle    Four nodes and a bootstrap node run 10-minute rounds, and are measured after six minutes. The figure is
 #         anonymous memory, not RSS.
 # load    Every row is verified at the end. CPU and memory include the bootstrap node, and exclude Postgres. The two
@@ -84,7 +87,7 @@
 #         rows for a mirror's restart.
 # month   One process runs everything, with the default settings and SQLite. The clock skips all but 15 seconds of each
 #         round. The heap grows until each node has buffered 4,096 events for /v1/stream. A journal's size includes
-#         its write-ahead log.
+#         its write-ahead log. A small leak in a periodic task could go unnoticed, and SQLite's memory isn't measured.
 # table   The rows have 3-second rounds. Times are medians of 50 runs, except for the first read.
 # candles The rows have 15-second rounds, and the width of three signatures and a proof, but aren't signed. fab73d3
 #         reads its own schema, and then the checkout migrates and reads the same table. The newest 20,000 rows

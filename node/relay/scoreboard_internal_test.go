@@ -51,7 +51,7 @@ type scenario struct {
 	noFeeHistory bool
 	perSecond    int // the RPC's rate limit
 
-	baseline score // as published in docs/internals/benchmarks.md
+	baseline score // docs/internals/benchmarks.md publishes the main scenarios' delays
 }
 
 type score struct {

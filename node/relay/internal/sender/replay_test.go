@@ -67,6 +67,16 @@ func blockTimeOf(name string) (time.Duration, error) {
 	return 0, fmt.Errorf("unknown chain %q; start the name with its block time, as in 5s-%s.csv", word, name)
 }
 
+// parseRecording reads a CSV file with a header, decimal numbers and one row per consecutive block. The file's name
+// sets the block time, as in ethereum-2025-10.csv or 5s-gnosis.csv.
+//
+// To record fees, call eth_feeHistory with ["0x400", "latest", [0, 5, 10, 20, 25, 50]]. For a past event, query an
+// archive node, and replace "latest" with the number of the event's last block. The columns are, in order:
+//
+//   - block: the block's number, counting from oldestBlock
+//   - base: baseFeePerGas, in wei
+//   - used: gasUsedRatio
+//   - p0, p5, p10, p20, p25, p50: reward, in wei. Without these columns, any tip is enough.
 func parseRecording(name, text string) (r recording, err error) {
 	r.name = name
 	if r.blockTime, err = blockTimeOf(name); err != nil {
