@@ -12,6 +12,20 @@
 # With fill, `migrate` adds the column, backfills existing rows, and creates a trigger that fills the rows
 # inserted by older nodes.
 #
+# These blocks and attributes are supported, in Atlas's HCL syntax. Refer to a type of your own as sql("NAME").
+#
+#   table         schema, comment, depends_on, and the blocks below
+#   column        type, null, default, fill, as, identity, comment
+#   primary_key   columns, include
+#   index         columns or on, unique, type, where, include, nulls_distinct, page_per_range, comment
+#   unique        columns or on, include, nulls_distinct, comment
+#   check         expr
+#   foreign_key   columns, ref_columns, on_update, on_delete
+#   partition     type, and columns or by; for prices, use `migrate --partition` instead
+#
+# `migrate` also makes autovacuum run after every 20,000 inserts, because candles are fast only on vacuumed rows.
+# To override that, give the table its own autovacuum_vacuum_insert_* settings.
+#
 # A column for your own queries needs only this file. To add one that nodes write and serve, edit three files:
 #
 #   this file                       add the column, with a comment

@@ -22,7 +22,7 @@ type words struct {
 
 var indexParts = map[string]words{"on": {attributes: "column expr desc ops nulls_first nulls_last"}}
 
-// topLevel is everything that migrate supports. "Edit the schema" in docs/guides/database.md lists it for users.
+// topLevel is everything that migrate supports. The comment at the top of schema.hcl lists it for users.
 var topLevel = words{blocks: map[string]words{
 	"variable": {attributes: "type default description"},
 	"locals":   {},
