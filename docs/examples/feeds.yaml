@@ -36,6 +36,7 @@ sources:
 
   # BTC-USD from Pyth's Hermes API. Set PYTH_API_KEY; Pyth has a free trial, then paid plans. For another pair,
   # replace the feed ID with one from https://docs.pyth.network/price-feeds/price-feeds.
+  # The response has no flag for halt_if, so currency pairs go stale at the weekend.
   # https://docs.pyth.network/price-feeds/core/fetch-price-updates
   pyth:
     url: https://pyth.dourolabs.app/hermes/v2/updates/price/latest?ids%5B%5D=0xe62df6c8b4a85fe1a67db44dc12de5db330f7ac66b72dc658afedf0f4a415b43
