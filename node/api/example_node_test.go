@@ -20,10 +20,11 @@ import (
 type exampleNode struct {
 	url        string
 	rosterPath string
+	events     <-chan node.EventKind
 	stop       func()
 }
 
-// startNode starts a node for the examples, and waits until it has stored a price.
+// startNode starts a node for the examples, and waits until it has signed a price.
 func startNode() exampleNode {
 	dir := orPanic(os.MkdirTemp("", "example"))
 	key := orPanic(signing.GenerateKey())
@@ -38,13 +39,13 @@ func startNode() exampleNode {
 	ctx, cancel := context.WithCancel(context.Background())
 	log := slog.New(slog.DiscardHandler)
 	server := orPanic(api.Listen(ctx, api.Options{Addr: "127.0.0.1:0", Log: log}))
-	stored := make(chan struct{})
-	onStored := sync.OnceFunc(func() { close(stored) })
+	events := make(chan node.EventKind, 100)
 	n := orPanic(node.New(ctx, cfg, node.Parts{
 		Log: log, Now: time.Now, Source: fixedSource{},
 		Observe: func(e node.Event) {
-			if e.Kind == node.Stored {
-				onStored()
+			select {
+			case events <- e.Kind:
+			default:
 			}
 		},
 	}))
@@ -52,16 +53,29 @@ func startNode() exampleNode {
 	var running sync.WaitGroup
 	running.Go(func() { panicOn(server.Run(ctx)) })
 	running.Go(func() { panicOn(n.Run(ctx)) })
-	select {
-	case <-stored:
-	case <-time.After(time.Minute):
-		panic("the example's node stored no price within a minute")
-	}
-	return exampleNode{url: server.Addr(), rosterPath: rosterPath, stop: func() {
+	example := exampleNode{url: server.Addr(), rosterPath: rosterPath, events: events, stop: func() {
 		cancel()
 		running.Wait()
 		panicOn(os.RemoveAll(dir))
 	}}
+	example.await(node.Certified)
+	return example
+}
+
+func (n exampleNode) awaitStoredPrice() { n.await(node.Stored) }
+
+func (n exampleNode) await(want node.EventKind) {
+	timeout := time.After(time.Minute)
+	for {
+		select {
+		case kind := <-n.events:
+			if kind == want {
+				return
+			}
+		case <-timeout:
+			panic(fmt.Sprintf("the example's node has %s no price within a minute", want))
+		}
+	}
 }
 
 type fixedSource struct{}

@@ -101,6 +101,7 @@ func ExampleClient_Get() {
 func ExampleClient_List() {
 	node := startNode()
 	defer node.stop()
+	node.awaitStoredPrice()
 
 	members, err := roster.Open(node.rosterPath, 3, time.Now())
 	if err != nil {
