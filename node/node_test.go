@@ -444,3 +444,22 @@ func TestLatestIgnoresPricesFromTheFuture(t *testing.T) { //nolint:paralleltest 
 		}
 	})
 }
+
+// ages returns the age of the last round at each step, according to the metrics.
+func ages(t *testing.T, n *simulation.Node) map[string]time.Duration {
+	t.Helper()
+	families, err := n.Metrics.Gather()
+	check(t, err)
+	ages := map[string]time.Duration{}
+	for _, f := range families {
+		if f.GetName() == "gossip_price_last_round_timestamp_seconds" {
+			for _, m := range f.GetMetric() {
+				ages[m.GetLabel()[1].GetValue()] = time.Since(time.Unix(int64(m.GetGauge().GetValue()), 0))
+			}
+		}
+	}
+	if len(ages) != 3 {
+		t.Errorf("ages by step: %v, want 3 steps", ages)
+	}
+	return ages
+}

@@ -11,45 +11,43 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // When a node gives up on a hanging source, the prices that it already has are signed in the same attempt, however
 // short the rounds are. A clock change during a fetch costs only that fetch.
 func TestRoundsAreSignedDespiteHangingSource(t *testing.T) { //nolint:paralleltest // see simulate
-	for _, interval := range []time.Duration{3 * time.Second, 15 * time.Second, 10 * time.Minute} { //nolint:paralleltest // see simulate
-		t.Run(interval.String(), func(t *testing.T) {
-			if interval > time.Minute {
-				skip.UnlessSlow(t)
-			}
-			simulate(t, 4, func(t *testing.T, s network) {
-				s.Settings.FetchPriceInterval = interval
-				for _, n := range s.Nodes {
-					n.Late.Store(true)
-				}
-				s.StartAll()
-				pass(10 * time.Second) // the nodes discover each other
-				s.NextRound()
-				before := len(certificates(s.Nodes[0]))
-				pass(2*interval + min(interval, 30*time.Second)*99/100)
-				if got := len(certificates(s.Nodes[0])) - before; got != 3 {
-					t.Errorf("%d certificates in three rounds, want 3", got)
-				}
-				for _, ahead := range []time.Duration{-99 * time.Hour, 0} {
-					s.NextRound()
-					pass(min(interval, 30*time.Second) / 2)
-					for _, n := range s.Nodes {
-						n.Ahead.Store(int64(ahead))
-					}
-					before = len(certificates(s.Nodes[0]))
-					pass(2*interval + min(interval, 30*time.Second))
-					if got := len(certificates(s.Nodes[0])) - before; got < 1 {
-						t.Errorf("%d certificates after the clock offset changed to %s, want at least 1", got, ahead)
-					}
-				}
-			})
-		})
+	for _, interval := range []time.Duration{3 * time.Second, 15 * time.Second} { //nolint:paralleltest // see simulate
+		t.Run(interval.String(), func(t *testing.T) { simulateHangingSource(t, interval) })
 	}
+}
+
+func simulateHangingSource(t *testing.T, interval time.Duration) {
+	simulate(t, 4, func(t *testing.T, s network) {
+		s.Settings.FetchPriceInterval = interval
+		for _, n := range s.Nodes {
+			n.Late.Store(true)
+		}
+		s.StartAll()
+		pass(10 * time.Second) // the nodes discover each other
+		s.NextRound()
+		before := len(certificates(s.Nodes[0]))
+		pass(2*interval + min(interval, 30*time.Second)*99/100)
+		if got := len(certificates(s.Nodes[0])) - before; got != 3 {
+			t.Errorf("%d certificates in three rounds, want 3", got)
+		}
+		for _, ahead := range []time.Duration{-99 * time.Hour, 0} {
+			s.NextRound()
+			pass(min(interval, 30*time.Second) / 2)
+			for _, n := range s.Nodes {
+				n.Ahead.Store(int64(ahead))
+			}
+			before = len(certificates(s.Nodes[0]))
+			pass(2*interval + min(interval, 30*time.Second))
+			if got := len(certificates(s.Nodes[0])) - before; got < 1 {
+				t.Errorf("%d certificates after the clock offset changed to %s, want at least 1", got, ahead)
+			}
+		}
+	})
 }
 
 // hangingSource never returns a price. It reports each fetch that has ended.

@@ -43,47 +43,6 @@ func wantNotFinal(t *testing.T, n *simulation.Node, asked consensus.Round, when 
 	}
 }
 
-func TestQuietRoundBecomesFinal(t *testing.T) { //nolint:paralleltest // see simulate
-	for name, test := range map[string]struct { //nolint:paralleltest // see simulate
-		nodes, down       int
-		removed, noPrices bool
-	}{
-		"single node":      {nodes: 1},
-		"one of four down": {nodes: 4, down: 1},
-		"six members":      {nodes: 6},
-		"removed pair":     {nodes: 3, removed: true},
-		"no prices":        {nodes: 3, noPrices: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			simulate(t, test.nodes, func(t *testing.T, s network) {
-				s.Settings.DeviationThreshold, s.Settings.FetchPriceInterval = 5_000, 10*time.Minute
-				first := s.NextRound()
-				s.Feed = func(_ int, round consensus.Round, _ price.Pair) string {
-					if test.noPrices && round > first {
-						return ""
-					}
-					return "3200"
-				}
-				for _, n := range s.Nodes[:test.nodes-test.down] {
-					n.Start()
-				}
-				pass(3 * time.Minute)
-				wantFinal(t, s.Nodes[0], first, first, 0)
-				if test.removed {
-					s.StopAll()
-					s.Settings.Pairs = []price.Pair{"BTC-USD"}
-					s.StartAll()
-				}
-				quiet := s.NextRound()
-				s.NextRound()
-				pass(s.Settings.ClockSkew)
-				wantNotFinal(t, s.Nodes[0], quiet, "while the round can be signed")
-				wantFinal(t, s.Nodes[0], quiet, first, 70*time.Second)
-			})
-		})
-	}
-}
-
 // Two nodes miss a price. Catching up with each other proves nothing, because the other three are a quorum.
 func TestMissedRoundIsNotFinalBeforeCatchUp(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 5, func(t *testing.T, s network) {

@@ -1,4 +1,4 @@
-//go:build slow && linux
+//go:build slow && linux && !race
 
 package store_test
 
@@ -24,6 +24,7 @@ import (
 
 // These tests simulate power loss. strace records the system calls of a process that writes a real file, and a model
 // of a disk replays them. At each sync, the data that would survive must include every acknowledged write.
+// One goroutine does all of that, so the race detector would only make them slow.
 
 const (
 	// powerPath is the environment variable that makes a test act as the traced process. Its value is the file to

@@ -4,8 +4,12 @@ package relay
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 	"math/big"
+	"math/rand/v2"
 	"slices"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +19,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -207,4 +212,51 @@ func (s scenario) provider(m *feeMarket, faultsFrom time.Time) rpcHandler {
 		return rateLimited(s.perSecond, handler)
 	}
 	return handler
+}
+
+// Each push starts in one market, which may be beyond the limit, and must end soon after that changes to an
+// affordable one. Six bids take 12 blocks, and the price is readable in the next. This needs eth_feeHistory.
+func TestAffordablePriceIsMinedWithinSixBids(t *testing.T) {
+	skip.UnlessSlow(t)
+	t.Parallel()
+	for seed := range uint64(16) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			random := rand.New(rand.NewPCG(seed, 0))
+			share := func(of int64) int64 { // often tiny, and often almost all
+				return int64(float64(of) * []float64{math.Pow(1e-4, random.Float64()), random.Float64(), 0.98}[random.IntN(3)])
+			}
+			limit := []int64{1, 50, 100}[random.IntN(3)] * gwei
+			base := share(limit)
+			withFeeMarket(t, base, ethereumBlock, func(m *feeMarket) {
+				limited := func(o *Options) { o.MaxFee = uint64(limit) }
+				r := m.start(limited)
+				for push := range 4 {
+					usd, rpc := strconv.Itoa(3000+100*push), misleadingRPC(random)
+					row := m.row(usd)
+					r.rpc.set(rpc)
+					r.give(row)
+					m.baseFee.Store(share(2 * base))
+					m.minTip.Store(share(2 * limit))
+					m.wait(time.Duration(random.IntN(8)) * ethereumBlock)
+					if random.IntN(4) == 0 {
+						r.stop()
+						m.paidBy(r)
+						r = m.startWithRPC(rpc, limited)
+						r.give(row)
+					}
+
+					tip := share(limit - base)
+					m.baseFee.Store(base)
+					m.minTip.Store(tip)
+					m.chain.outside(func() { m.eth.TxPool().SetGasTip(big.NewInt(tip * random.Int64N(2))) })
+					for m.wait(ethereumBlock); m.head().BaseFee.Int64()+tip > limit; {
+						m.wait(ethereumBlock)
+					}
+					r.expectWithin(13*ethereumBlock, usd)
+				}
+				m.paidBy(r)
+			})
+		})
+	}
 }

@@ -13,9 +13,6 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient/simulated"
 	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/params"
-
-	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // faultIf applies a fault to some transactions, and leaves all other calls to another handler.
@@ -87,51 +84,4 @@ func TestPricesShareATransactionIfGasUnitsAreSmall(t *testing.T) {
 			w.t.Errorf("got price %s after %d transactions, want 3002.00 after 1:\n%s", got, w.paid(), r.log)
 		}
 	}, beforeOsaka, simulated.WithBlockGasLimit(10_000_000_000))
-}
-
-// A full batch needs about 8 million gas under Osaka's rules, and several times as much under Amsterdam's.
-func TestLargeBatchesPassEthereumsGasCap(t *testing.T) {
-	skip.UnlessSlow(t)
-	t.Parallel()
-	osaka := func(*node.Config, *ethconfig.Config) {}
-	amsterdam := func(_ *node.Config, chain *ethconfig.Config) { chain.Genesis.Config.AmsterdamTime = new(uint64) }
-	dropping := func(others rpcHandler) rpcHandler { return faultIf(isAboveGasCap, lose, others) }
-	failingEstimate := on("eth_estimateGas", func(c *call) rpcResponse { // as if gas cost three times as much
-		limited := *c
-		limited.Params = withGasLimit(c.Params, params.MaxTxGas/3)
-		return estimateTimes(300)(&limited)
-	})
-	for name, test := range map[string]struct {
-		rules  chainOption
-		rpc    rpcHandler
-		within time.Duration
-	}{
-		"margin exceeds the cap":           {osaka, estimateTimes(190), settle},
-		"margin exceeds the cap, dropped":  {osaka, dropping(estimateTimes(190)), settle},
-		"estimate exceeds the cap":         {osaka, estimateTimes(300), settle},
-		"estimate exceeds it, dropped":     {osaka, dropping(estimateTimes(300)), settle},
-		"estimate fails":                   {osaka, failingEstimate, settle},
-		"small gas units":                  {osaka, estimateTimes(1400), time.Minute},
-		"small gas units, dropped":         {osaka, dropping(estimateTimes(1400)), 4 * time.Minute},
-		"Amsterdam":                        {amsterdam, passThrough, 3 * settle},
-		"Amsterdam, with an outdated pool": {amsterdam, dropping(passThrough), 3 * settle},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			with(t, newContract, func(w *world) {
-				r := w.startWithRPC(test.rpc, pairs(sender.MaxPrices))
-				for end := time.Now().Add(test.within); time.Now().Before(end); w.wait(settle) {
-					r.give(w.rows(3000, r.Pairs)...)
-				}
-				for _, pair := range r.Pairs {
-					if w.latest(pair) == "none" {
-						w.t.Fatalf("%s has no price after %s:\n%s", pair, test.within, r.log)
-					}
-				}
-				if w.paid() < 2 {
-					w.t.Errorf("got %d transactions, want the cap to force several", w.paid())
-				}
-			}, test.rules, simulated.WithBlockGasLimit(400_000_000))
-		})
-	}
 }

@@ -53,8 +53,8 @@ func TestExamplesPrintOnlySignedPrices(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []*exec.Cmd{
-		command(root, "go", "build", "-buildvcs=false", "-o", filepath.Join(dir, "gossip-price"), "./cmd/gossip-price"),
-		command(root, "go", "build", "-buildvcs=false", "-o", filepath.Join(dir, "follow"), "./docs/examples/go"),
+		command(root, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", filepath.Join(dir, "gossip-price"), "./cmd/gossip-price"),
+		command(root, "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", filepath.Join(dir, "follow"), "./docs/examples/go"),
 		command(js, "npm", "ci", "--ignore-scripts", "--silent"),
 	} {
 		if out, err := c.CombinedOutput(); err != nil {

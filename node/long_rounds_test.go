@@ -1,3 +1,8 @@
+//go:build !race
+
+// These tests spend up to hours of virtual time between rounds, which is slow with the race detector. Tests with
+// shorter rounds run the same goroutines under it.
+
 package node_test
 
 import (
@@ -10,28 +15,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/history"
-	"github.com/gossip-price/gossip-price/test/simulation"
 	"github.com/gossip-price/gossip-price/test/skip"
 )
-
-// ages returns the age of the last round at each step, according to the metrics.
-func ages(t *testing.T, n *simulation.Node) map[string]time.Duration {
-	t.Helper()
-	families, err := n.Metrics.Gather()
-	check(t, err)
-	ages := map[string]time.Duration{}
-	for _, f := range families {
-		if f.GetName() == "gossip_price_last_round_timestamp_seconds" {
-			for _, m := range f.GetMetric() {
-				ages[m.GetLabel()[1].GetValue()] = time.Since(time.Unix(int64(m.GetGauge().GetValue()), 0))
-			}
-		}
-	}
-	if len(ages) != 3 {
-		t.Errorf("ages by step: %v, want 3 steps", ages)
-	}
-	return ages
-}
 
 // With a deviation threshold, a row is stored when the price moves and after each GP_HEARTBEAT. Every node treats
 // the rounds in between as healthy, even across restarts.
@@ -101,4 +86,50 @@ func TestQuietRoundsStoreNothingAndStayHealthy(t *testing.T) { //nolint:parallel
 		s.wantRows(3)
 		s.wantMissed(0, s.Nodes...)
 	})
+}
+
+func TestQuietRoundBecomesFinal(t *testing.T) { //nolint:paralleltest // see simulate
+	for name, test := range map[string]struct { //nolint:paralleltest // see simulate
+		nodes, down       int
+		removed, noPrices bool
+	}{
+		"single node":      {nodes: 1},
+		"one of four down": {nodes: 4, down: 1},
+		"six members":      {nodes: 6},
+		"removed pair":     {nodes: 3, removed: true},
+		"no prices":        {nodes: 3, noPrices: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, test.nodes, func(t *testing.T, s network) {
+				s.Settings.DeviationThreshold, s.Settings.FetchPriceInterval = 5_000, 10*time.Minute
+				first := s.NextRound()
+				s.Feed = func(_ int, round consensus.Round, _ price.Pair) string {
+					if test.noPrices && round > first {
+						return ""
+					}
+					return "3200"
+				}
+				for _, n := range s.Nodes[:test.nodes-test.down] {
+					n.Start()
+				}
+				pass(3 * time.Minute)
+				wantFinal(t, s.Nodes[0], first, first, 0)
+				if test.removed {
+					s.StopAll()
+					s.Settings.Pairs = []price.Pair{"BTC-USD"}
+					s.StartAll()
+				}
+				quiet := s.NextRound()
+				s.NextRound()
+				pass(s.Settings.ClockSkew)
+				wantNotFinal(t, s.Nodes[0], quiet, "while the round can be signed")
+				wantFinal(t, s.Nodes[0], quiet, first, 70*time.Second)
+			})
+		})
+	}
+}
+
+func TestDefaultRoundsAreSignedDespiteHangingSource(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
+	simulateHangingSource(t, 10*time.Minute)
 }
