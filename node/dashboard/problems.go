@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/checkname"
 )
 
 // checks is the health summary shown on the page.
@@ -75,5 +76,5 @@ func newChecks(list []health.Check, recorded bool, now time.Time) checks {
 
 // reportsLostQuorum reports whether a check says that prices have no quorum.
 func reportsLostQuorum(c health.Check) bool {
-	return c.State != health.OK && (c.Name == "quorum_possible" || c.Name == "quorum_reached")
+	return c.State != health.OK && checkname.In(c.Name, checkname.QuorumPossible, checkname.QuorumReached)
 }

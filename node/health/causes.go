@@ -1,6 +1,10 @@
 package health
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/gossip-price/gossip-price/node/internal/checkname"
+)
 
 // GroupByCause returns the checks that aren't ok, in one group per root cause. In a group, each check comes before
 // those that it likely caused. Groups with a failing check come first.
@@ -27,8 +31,8 @@ func inState(checks []Check, state State) []Check {
 
 // withCauses follows likelyCauses through the faults. It returns the chain from the root cause to c.
 func withCauses(c Check, faults []Check) []Check {
-	for _, name := range likelyCauses(c.Name) {
-		if i := slices.IndexFunc(faults, func(cause Check) bool { return cause.Name == name }); i >= 0 {
+	for _, name := range likelyCauses(checkname.Name(c.Name)) {
+		if i := slices.IndexFunc(faults, func(cause Check) bool { return cause.Name == string(name) }); i >= 0 {
 			return append(withCauses(faults[i], faults), c)
 		}
 	}
@@ -37,15 +41,17 @@ func withCauses(c Check, faults []Check) []Check {
 
 // likelyCauses returns the checks that can explain a check, the most direct first. They must form no cycle. A fault
 // may only coincide with its likely cause, so each consequence must still be shown with its own finding and remedy.
-func likelyCauses(check string) []string {
-	return map[string][]string{
-		"peers":           {"membership", "duplicate_key"},
-		"members_heard":   {"peers"},
-		"quorum_possible": {"peers", "members_heard"},
-		"quorum_reached":  {"quorum_possible", "signer", "price", "own_prices", "safety_margin"},
-		"own_prices":      {"settings_agree"},
-		"price":           {"sources"},
-		"backlog":         {"store", "outbox", "roster"},
-		"node":            {"price", "store", "clock"}, // doctor's summary of a running node
+func likelyCauses(check checkname.Name) []checkname.Name {
+	return map[checkname.Name][]checkname.Name{
+		checkname.Peers:          {checkname.Membership, checkname.DuplicateKey},
+		checkname.MembersHeard:   {checkname.Peers},
+		checkname.QuorumPossible: {checkname.Peers, checkname.MembersHeard},
+		checkname.QuorumReached: {
+			checkname.QuorumPossible, checkname.Signer, checkname.Price, checkname.OwnPrices, checkname.SafetyMargin,
+		},
+		checkname.OwnPrices: {checkname.SettingsAgree},
+		checkname.Price:     {checkname.Sources},
+		checkname.Backlog:   {checkname.Store, checkname.Outbox, checkname.Roster},
+		checkname.Node:      {checkname.Price, checkname.Store, checkname.Clock}, // doctor's summary of a running node
 	}[check]
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/internal/checkname"
 )
 
 // lowSpace is the free space, in bytes, below which the disk check warns. The journal needs room to grow
@@ -98,7 +99,7 @@ type Signer struct {
 // speedRules check that the signer and the machine keep up with the rounds.
 func speedRules() []Rule {
 	return []Rule{{
-		Name:     "signer",
+		Name:     string(checkname.Signer),
 		Worst:    Failing,
 		evaluate: checkSigner,
 		Meaning:  "This node can't sign in time, so the network tolerates fewer failures.",

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/node/internal/checkname"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -17,7 +18,7 @@ const protocolMeaning = "Nodes with different protocol versions can't communicat
 // networkRules report the problems that package members finds in the status heartbeats.
 func networkRules() []Rule {
 	return []Rule{{
-		Name:        "settings_agree",
+		Name:        string(checkname.SettingsAgree),
 		Worst:       Warning,
 		evaluate:    checkSettingsAgree,
 		onBootstrap: true,
@@ -31,7 +32,7 @@ func networkRules() []Rule {
 		Meaning:     "An upgrade is incomplete.",
 		Remedy:      "Upgrade all nodes to the same version.",
 	}, {
-		Name:     "members_heard",
+		Name:     string(checkname.MembersHeard),
 		Worst:    Warning,
 		evaluate: checkProblems(members.Silent),
 		Meaning:  "Offline members don't sign, so the network tolerates fewer failures.",
@@ -136,7 +137,7 @@ const rosterGrace = time.Hour
 // rosterRules check that all nodes use the same roster.
 func rosterRules() []Rule {
 	return []Rule{{
-		Name:        "roster",
+		Name:        string(checkname.Roster),
 		Worst:       Warning,
 		evaluate:    checkRoster,
 		onBootstrap: true,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/internal/checkname"
 )
 
 // Rule defines a check. Meaning and Remedy are the general advice shown in the reference. A Check carries
@@ -149,7 +150,7 @@ func examineRules() []Rule {
 		Meaning: "The node can't start without a usable key.",
 		Remedy:  "Set GP_KEYFILE to the node's key file. For a new node, generate one with 'gossip-price keygen'.",
 	}, {
-		Name:    "node",
+		Name:    string(checkname.Node),
 		Worst:   Failing,
 		Meaning: "The running node's own health checks report a problem.",
 		Remedy:  "Run 'gossip-price status' for details.",

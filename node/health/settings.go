@@ -7,6 +7,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/internal/checkname"
 	"github.com/gossip-price/gossip-price/node/internal/devkeys"
 )
 
@@ -16,7 +17,7 @@ const largeReports = 4 << 20
 // settingsRules use only a snapshot's Now, Policy and Self, so FromSettings can evaluate them.
 func settingsRules() []Rule {
 	return []Rule{{
-		Name:        "development_key",
+		Name:        string(checkname.DevelopmentKey),
 		Worst:       Warning,
 		evaluate:    checkDevelopmentKey,
 		onBootstrap: true,
@@ -31,7 +32,7 @@ func settingsRules() []Rule {
 		Meaning:     "Anyone can join, and one person with enough keys can form a quorum.",
 		Remedy:      "List the members' addresses in GP_SIGNERS on every node.",
 	}, {
-		Name:     "membership",
+		Name:     string(checkname.Membership),
 		Worst:    Warning,
 		evaluate: unlessInGrace(checkMembership),
 		Meaning:  "This node's signatures don't count toward a quorum.",

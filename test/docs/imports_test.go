@@ -49,13 +49,15 @@ func allowedImports() map[string][]string {
 		"node/history": {"consensus", "consensus/roster", "consensus/signing", "node/internal/agreement"},
 		"node/health": {
 			"consensus", "consensus/roster", "consensus/signing", "node/history", "node/members", "node/internal/devkeys",
+			"node/internal/checkname",
 		},
 		"node/health/examine": {
 			"migrations/grants", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api", "node/health",
-			"consensus/roster", "node/history", "node/members", "node/internal/remotekey",
+			"consensus/roster", "node/history", "node/members", "node/internal/remotekey", "node/internal/checkname",
 		},
 		"node/internal/remotekey": {"consensus/signing", "gossip", "node/internal/kms"},
 		"node/internal/kms":       {"global/transport"},
+		"node/internal/checkname": {},
 		"node/internal/faultlog":  {},
 		"node/internal/shell":     {},
 		"node/internal/stagger":   {},
@@ -70,14 +72,14 @@ func allowedImports() map[string][]string {
 			"consensus/roster", "node/internal/faultlog", "node/internal/rostercheck",
 		},
 		"node/dashboard": {
-			"node/internal/agreement", "node/internal/faultlog", "node/internal/margin",
+			"node/internal/agreement", "node/internal/checkname", "node/internal/faultlog", "node/internal/margin",
 			"consensus", "consensus/signing", "consensus/store", "node/api", "node/health", "node/history", "node/members",
 		},
 		"node": {
 			"consensus", "consensus/signing", "consensus/store", "consensus/wire", "global/config", "global/source", "gossip",
 			"consensus/roster", "node/api", "node/dashboard", "node/health", "node/history", "node/members",
 			"node/internal/agreement", "node/internal/margin", "node/internal/remotekey", "node/internal/stagger",
-			"node/internal/devkeys", "node/internal/shell",
+			"node/internal/checkname", "node/internal/devkeys", "node/internal/shell",
 		},
 		"node/devnet": {
 			"consensus", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api",

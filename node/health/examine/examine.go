@@ -27,6 +27,7 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/checkname"
 	"github.com/gossip-price/gossip-price/node/internal/remotekey"
 	"github.com/gossip-price/gossip-price/node/members"
 )
@@ -154,7 +155,7 @@ func queryRunningNode(ctx context.Context, cfg config.Config, self signing.Addre
 
 // isSignerAt reports whether c is the signer check of a node whose key is at location.
 func isSignerAt(c health.Check, location string) bool {
-	if c.Name != "signer" {
+	if c.Name != string(checkname.Signer) {
 		return false
 	}
 	if c.Subject == "" {
@@ -168,7 +169,7 @@ func (e *examination) checkSettings(context.Context) []health.Check {
 	checks := health.FromSettingsAt(e.now(), policy, e.key.Address(), e.cfg.Bootstrap)
 	if e.keyErr != nil { // e.untried reports these two
 		checks = slices.DeleteFunc(checks, func(c health.Check) bool {
-			return c.Name == "membership" || c.Name == "development_key"
+			return checkname.In(c.Name, checkname.Membership, checkname.DevelopmentKey)
 		})
 	}
 	if !e.cfg.Bootstrap && len(e.cfg.BootstrapAddr) == 0 && policy.At(e.now()).Quorum > 1 {

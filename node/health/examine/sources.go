@@ -20,6 +20,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/checkname"
 	"github.com/gossip-price/gossip-price/node/internal/offline"
 )
 
@@ -75,7 +76,8 @@ func (e *examination) isNewNode(ctx context.Context) bool {
 		_, err := os.Stat(e.cfg.JournalPath())
 		return errors.Is(err, fs.ErrNotExist)
 	}
-	if !slices.ContainsFunc(e.running, func(c health.Check) bool { return c.Name == "price" && c.State == health.Failing }) {
+	hasNoPrice := func(c health.Check) bool { return c.Name == string(checkname.Price) && c.State == health.Failing }
+	if !slices.ContainsFunc(e.running, hasNoPrice) {
 		return false
 	}
 	var stored struct{ Prices []struct{} }
