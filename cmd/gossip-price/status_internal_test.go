@@ -127,6 +127,25 @@ func TestStatusAndHealthcheckReportReadiness(t *testing.T) {
 	expect(t, 0, "Bootstrap node (does not serve prices)", "", "", "status", "--url", bootstrap)
 }
 
+// The other tests' servers have no /v1/summary, like the releases up to 4e40a08.
+func TestStatusShowsTheServersSummary(t *testing.T) {
+	t.Parallel()
+	demo := health.Check{Name: "live_prices", State: health.Warning, Detail: "demo mode"}
+	offline := health.Check{Name: "members_heard", State: health.Warning, Detail: "bravo is offline"}
+	for want, summary := range map[string]map[string]any{
+		"Relay\n\nHealthy: 2 checks ok\n":            {"process": "relay", "state": "ok", "headline": "Healthy"},
+		"Healthy: 1 check ok\n\nWARNING live_prices": {"state": "ok", "headline": "Healthy", "notices": []any{demo}},
+		"Degraded: see the prices":                   {"state": "warning", "headline": "Degraded"},
+		"Degraded: 1 problem\n\nWARNING members_heard": {
+			"state": "warning", "headline": "Degraded", "problems": [][]any{{offline}},
+		},
+	} {
+		checks := api.Checks{Checks: []health.Check{{Name: "peers", State: health.OK}, demo}}
+		url := nodeWith(t, map[string]any{"/healthz": api.Alive{}, "/v1/checks": checks, "/v1/summary": summary})
+		expect(t, 0, want, "", "", "status", "--url", url)
+	}
+}
+
 func TestWhyExplainsTheSelectedRound(t *testing.T) {
 	t.Parallel()
 	url := nodeWith(t, nodeResponses(t, health.OK))

@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/summary"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -69,6 +70,8 @@ func withoutWaiting(ctx context.Context) context.Context {
 
 // starting stands in for the node until Attach is called.
 type starting struct{}
+
+func (starting) Process() string { return string(summary.Starting) }
 
 func (starting) Checks() []health.Check {
 	return []health.Check{{Name: "start", State: health.Failing, Detail: "the node is starting"}}

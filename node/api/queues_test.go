@@ -81,7 +81,7 @@ func TestHangingDatabaseBlocksOnlyItsOwnRequests(t *testing.T) {
 	needStore := []string{"/v1/prices", "/v1/prices/latest?at=1767356000", "/v1/prices/" + oldID}
 	needNothing := []string{
 		"/", "/assets/style.css", "/healthz", "/readyz", "/metrics", "/v1/openapi.json", "/v1/checks",
-		"/v1/network", "/v1/stream", "/v1/prices/latest", "/v1/prices/latest?verify=1",
+		"/v1/summary", "/v1/network", "/v1/stream", "/v1/prices/latest", "/v1/prices/latest?verify=1",
 		"/v1/rounds", "/v1/rounds?id=0x12", "/v1/rounds?id=" + rows[0].ID.String(),
 		fmt.Sprint("/v1/rounds/", firstRound+1200),
 	}

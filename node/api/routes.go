@@ -158,6 +158,11 @@ func (s *Server) processRoutes() []route {
 			endpoint: jsonEndpoint(s, listChecks),
 		},
 		{
+			path:     "/v1/summary",
+			summary:  "Get the status page's headline, and the problems grouped by cause.",
+			endpoint: jsonEndpoint(s, summarize),
+		},
+		{
 			path:     "/metrics",
 			summary:  "Get Prometheus metrics.",
 			endpoint: s.metricsEndpoint(),

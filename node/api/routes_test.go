@@ -32,6 +32,7 @@ func TestRoutesReturnExpectedStatusAndBody(t *testing.T) {
 		"/readyz":                         {200, []string{`"ready":true`, `"problems":[]`}},
 		"/metrics":                        {200, []string{`gossip_price_build_info{version="v2.0.0"} 1`}},
 		"/v1/checks":                      {200, []string{`"name":"disk","state":"ok"`}},
+		"/v1/summary":                     {200, []string{`"process":"node"`, `"headline":"`, `"notices":[]`}},
 		"/v1/network":                     {200, []string{`"kind":"silent"`}},
 		"/v1/prices":                      {200, []string{stored.ID.String(), `"next":"next"`, `"junk":1`, `"proof":["0x`}},
 		"/v1/prices?limit=1":              {200, []string{stored.ID.String()}},

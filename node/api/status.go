@@ -10,6 +10,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/summary"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -41,6 +42,28 @@ type Checks struct {
 
 func listChecks(_ context.Context, n Checker, _ *request) (Checks, error) {
 	return Checks{Checks: nonNil(n.Checks())}, nil
+}
+
+// processSummary is the response from /v1/summary.
+type processSummary struct {
+	Process summary.Process `json:"process,omitempty"` // empty if another program attached its own Checker
+	summary.Summary
+}
+
+// summarize serves /v1/summary. It is separate from /v1/checks, which must stay cheap with many pairs.
+func summarize(ctx context.Context, attached Checker, r *request) (processSummary, error) {
+	if other, ok := attached.(summary.Identified); ok {
+		return processSummary{summary.Process(other.Process()), summary.OfChecks(attached.Checks())}, nil
+	}
+	n, isNode := attached.(Node)
+	if !isNode {
+		return processSummary{Summary: summary.OfChecks(attached.Checks())}, nil
+	}
+	if err := r.acquire(ctx, r.queues.memory); err != nil {
+		return processSummary{}, err
+	}
+	series := AsSeriesNode(n)
+	return processSummary{summary.GossipNode, summary.Read(series).Summary(series.Pairs()[0])}, nil
 }
 
 // listMembers serves /v1/network. During startup it returns 404 rather than 503, because the status and

@@ -12,10 +12,11 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/summary"
 )
 
 var templateFuncs = template.FuncMap{
-	"duration":    formatDuration,
+	"duration":    summary.FormatDuration,
 	"deviation":   formatDeviation,
 	"millis":      func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
 	"clock":       input.FormatClock,
@@ -28,22 +29,6 @@ var templateFuncs = template.FuncMap{
 	"join":        func(texts []string) string { return strings.Join(texts, "; ") },
 }
 
-// formatDuration formats the absolute value of d in a single unit, rounding down.
-func formatDuration(d time.Duration) string {
-	d = d.Abs()
-	switch {
-	case d < time.Second:
-		return fmt.Sprintf("%d ms", d.Milliseconds())
-	case d < 2*time.Minute:
-		return fmt.Sprintf("%d s", int(d.Seconds()))
-	case d < 2*time.Hour:
-		return fmt.Sprintf("%d min", int(d.Minutes()))
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%d h", int(d.Hours()))
-	}
-	return fmt.Sprintf("%d days", int(d.Hours()/24))
-}
-
 // formatInterval formats a recurring interval, such as "every 10 min".
 func formatInterval(d time.Duration) string {
 	switch d {
@@ -52,7 +37,7 @@ func formatInterval(d time.Duration) string {
 	case time.Hour:
 		return "every hour"
 	}
-	return "every " + formatDuration(d)
+	return "every " + summary.FormatDuration(d)
 }
 
 // formatOffset formats a clock offset with its sign.

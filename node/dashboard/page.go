@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
+	"github.com/gossip-price/gossip-price/node/internal/summary"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -35,7 +36,7 @@ type bootstrapPage struct {
 func newBootstrapPage(n api.Checker, text []string, f frame) *bootstrapPage {
 	f.Title = "gossip-price bootstrap node"
 	f.Time = time.Now().UTC()
-	return &bootstrapPage{frame: f, Health: newChecks(n.Checks(), false, f.Time), Text: text}
+	return &bootstrapPage{frame: f, Health: checks{summary.OfChecks(n.Checks()), f.Time}, Text: text}
 }
 
 // unknownPairPage is the data for the "unknown.html" template in frame.html.
@@ -84,15 +85,13 @@ type storedData struct {
 
 // newNodePage builds the page data from stored and the node's in-memory state.
 func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedData, f frame) *nodePage {
-	network := n.Network()
-	policy := n.Policy()
+	state := summary.Read(n)
+	network, policy := state.Network, state.Policy
 	recorded := n.Recorded()
 	now := network.Time.Time
 	online := countOnline(&network)
-	all := latestPrices(n)
-	latest := all[slices.Index(n.Pairs(), v.pair)]
-	results := n.Checks()
-	status := newChecks(results, recorded, now).withPrices(all, v.pair, &network)
+	latest := state.Latest[slices.Index(n.Pairs(), v.pair)]
+	status := checks{state.Summary(v.pair), now}
 
 	limit := chartRounds
 	if stored.prices != nil {
@@ -105,7 +104,7 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedDat
 	current := newPriceView(latest, n.MadeUp(v.pair), format, &policy, now)
 	tables := roundTables{v.pair, format, &network}
 	table := tables.memberTable(rounds)
-	if table.Margin != nil && table.Margin.Failures < 0 && slices.ContainsFunc(results, reportsLostQuorum) {
+	if table.Margin != nil && table.Margin.Failures < 0 && slices.ContainsFunc(state.Checks, reportsLostQuorum) {
 		table.Margin = nil
 	}
 
@@ -119,7 +118,7 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedDat
 		Health:        status,
 		Price:         current,
 		Members:       table,
-		Pairs:         newPairList(n, all, stored.pairs, v.pair, format, now),
+		Pairs:         newPairList(n, state.Latest, stored.pairs, v.pair, format, now),
 		Periods:       periods,
 		Period:        v.period,
 		Stats:         newRangeStats(shown, v.pair, &policy, format),
@@ -166,7 +165,7 @@ func title(p *priceView, network string, recorded bool, state health.State) stri
 func countOnline(n *members.Network) int {
 	online := 0
 	for i := range n.Members {
-		if offlineStatus(&n.Members[i]) == "" {
+		if !summary.IsOffline(&n.Members[i]) {
 			online++
 		}
 	}
@@ -204,14 +203,14 @@ const disconnected = "disconnected"
 // offlineStatus returns why the page doesn't count a member as online, or "".
 func offlineStatus(m *members.Member) string {
 	switch {
-	case !m.Online() && m.LastHeard.IsZero():
-		return "never seen"
-	case !m.Online():
-		return "offline"
-	case m.JustDisconnected():
+	case !summary.IsOffline(m):
+		return ""
+	case m.Online():
 		return disconnected
+	case m.LastHeard.IsZero():
+		return "never seen"
 	}
-	return ""
+	return "offline"
 }
 
 // apiPage is the data for api.html.

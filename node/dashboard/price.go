@@ -8,8 +8,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/summary"
 )
 
 // priceView is the data for the current price at the top of the page.
@@ -55,7 +55,7 @@ func describeNext(policy *consensus.Policy, pair price.Pair, now time.Time) stri
 		return "on a " + global.Percent(policy.Threshold(pair), -1) + " move"
 	}
 	nextRound := policy.RoundAt(now).Start().Add(policy.Interval)
-	return "in " + formatDuration(nextRound.Sub(now.Truncate(time.Second)))
+	return "in " + summary.FormatDuration(nextRound.Sub(now.Truncate(time.Second)))
 }
 
 func describeRule(policy *consensus.Policy, now time.Time) string {
@@ -68,15 +68,4 @@ func describeRule(policy *consensus.Policy, now time.Time) string {
 		return fmt.Sprintf("%s, quorum of %d", when, term.Quorum)
 	}
 	return fmt.Sprintf("%s, quorum %d of %d", when, term.Quorum, len(term.Members))
-}
-
-// latestPrices returns the latest price of each of n.Pairs. If a pair has none yet, its Price is zero.
-func latestPrices(n api.SeriesNode) []history.Latest {
-	pairs := n.Pairs()
-	latest := make([]history.Latest, len(pairs))
-	for i, pair := range pairs {
-		latest[i], _ = n.Latest(pair)
-		latest[i].Pair = pair
-	}
-	return latest
 }

@@ -1,30 +1,30 @@
 package dashboard
 
 import (
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/checkname"
+	"github.com/gossip-price/gossip-price/node/internal/summary"
 )
 
 // checks is the health summary shown on the page.
 type checks struct {
-	Time     time.Time
-	State    health.State // worst state of any check
-	Headline string
-	Problems []problem // the worst first
-	Passing  []health.Check
+	summary.Summary
+	Time time.Time
+}
 
-	DevelopmentKey bool // shown as a banner, because it says nothing about how the network is running
+// DevelopmentKey reports whether to show the banner about a public key.
+func (c checks) DevelopmentKey() bool {
+	return summary.StateOf(c.Notices, checkname.DevelopmentKey) != health.OK
 }
 
 // Status returns a check's name and state, and for how long it has had that state.
 func (c checks) Status(check health.Check) string {
 	text := check.Name + ": " + string(check.State)
 	if !check.Since.IsZero() {
-		text += " for " + formatDuration(c.Time.Sub(check.Since.Time))
+		text += " for " + summary.FormatDuration(c.Time.Sub(check.Since.Time))
 	}
 	return text
 }
@@ -36,42 +36,17 @@ type problem struct {
 	Consequences []health.Check
 }
 
+// Boxes returns the problems, the worst first.
+func (c checks) Boxes() (boxes []problem) {
+	for _, group := range c.Problems {
+		boxes = append(boxes, problem{Check: group[0], Worst: summary.Worst(group), Consequences: group[1:]})
+	}
+	return boxes
+}
+
 // particulars returns what follows the heading in a check's detail.
 func particulars(c health.Check) string {
 	return strings.TrimPrefix(c.Detail[len(c.Heading()):], ": ")
-}
-
-// newChecks groups the checks by their state, and those that aren't ok by their root cause.
-func newChecks(list []health.Check, recorded bool, now time.Time) checks {
-	summary := checks{Time: now, State: health.OK, Headline: "Healthy"}
-	var failing, warnings []health.Check
-	for _, c := range list {
-		switch {
-		case recorded && c.Name == "live_prices": // already shown as the demo mode banner
-		case c.Name == "development_key" && c.State != health.OK:
-			summary.DevelopmentKey = true
-		case c.State == health.Failing:
-			failing = append(failing, c)
-		case c.State == health.Warning:
-			warnings = append(warnings, c)
-		default:
-			summary.Passing = append(summary.Passing, c)
-		}
-	}
-	switch {
-	case len(failing) > 0:
-		summary.State, summary.Headline = health.Failing, "Unhealthy"
-	case len(warnings) > 0:
-		summary.State, summary.Headline = health.Warning, "Degraded"
-	}
-	for _, group := range health.GroupByCause(slices.Concat(failing, warnings)) {
-		p := problem{Check: group[0], Worst: health.Warning, Consequences: group[1:]}
-		if slices.ContainsFunc(group, func(c health.Check) bool { return c.State == health.Failing }) {
-			p.Worst = health.Failing
-		}
-		summary.Problems = append(summary.Problems, p)
-	}
-	return summary
 }
 
 // reportsLostQuorum reports whether a check says that prices have no quorum.

@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/internal/remotekey"
+	"github.com/gossip-price/gossip-price/node/internal/summary"
 	"github.com/gossip-price/gossip-price/node/relay/internal/evmrpc"
 )
 
@@ -50,7 +51,7 @@ func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version
 			err)
 	}
 	r := New(Options{Relay: settings, Key: key, Chain: chain, Log: log, Metrics: server.Metrics()})
-	server.Attach(r)
+	server.Attach(served{r})
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return server.Run(ctx) })
 	g.Go(func() error {
@@ -59,6 +60,11 @@ func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version
 	})
 	return g.Wait()
 }
+
+// served identifies a relay to the API, without adding a method to the public type.
+type served struct{ *Relay }
+
+func (served) Process() string { return string(summary.Relay) }
 
 // loadKey returns the relay's key. It generates one only if no key setting is set.
 func loadKey(ctx context.Context, settings *config.Relay, log *slog.Logger) (signing.Key, error) {

@@ -66,20 +66,25 @@ func allowedImports() map[string][]string {
 		"node/internal/margin": {
 			"consensus", "consensus/signing", "node/health", "node/internal/agreement", "node/members",
 		},
+		"node/internal/summary": {
+			"consensus", "node/health", "node/history", "node/internal/agreement", "node/internal/checkname",
+			"node/internal/margin", "node/members",
+		},
 		"node/internal/rostercheck": {"consensus", "consensus/roster", "consensus/signing", "node/health", "node/members"},
 		"node/api": {
 			"consensus", "consensus/signing", "consensus/store", "node/health", "node/history", "node/members",
-			"consensus/roster", "node/internal/faultlog", "node/internal/rostercheck",
+			"consensus/roster", "node/internal/faultlog", "node/internal/rostercheck", "node/internal/summary",
 		},
 		"node/dashboard": {
 			"node/internal/agreement", "node/internal/checkname", "node/internal/faultlog", "node/internal/margin",
+			"node/internal/summary",
 			"consensus", "consensus/signing", "consensus/store", "node/api", "node/health", "node/history", "node/members",
 		},
 		"node": {
 			"consensus", "consensus/signing", "consensus/store", "consensus/wire", "global/config", "global/source", "gossip",
 			"consensus/roster", "node/api", "node/dashboard", "node/health", "node/history", "node/members",
 			"node/internal/agreement", "node/internal/margin", "node/internal/remotekey", "node/internal/stagger",
-			"node/internal/checkname", "node/internal/devkeys", "node/internal/shell",
+			"node/internal/checkname", "node/internal/devkeys", "node/internal/shell", "node/internal/summary",
 		},
 		"node/devnet": {
 			"consensus", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api",
@@ -91,7 +96,7 @@ func allowedImports() map[string][]string {
 		"node/relay": {
 			"consensus", "consensus/roster", "consensus/signing", "deploy/contracts", "global/config",
 			"global/transport", "node/api", "node/health", "node/internal/faultlog", "node/internal/remotekey",
-			"node/internal/rostercheck",
+			"node/internal/rostercheck", "node/internal/summary",
 		},
 		"deploy/contracts/demo": {
 			"consensus/roster", "consensus/signing", "deploy/contracts", "global/config", "node/api", "node/devnet", "node/relay",

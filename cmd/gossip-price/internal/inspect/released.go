@@ -2,7 +2,10 @@ package inspect
 
 import (
 	"regexp"
+	"slices"
 
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
@@ -31,4 +34,36 @@ func classifyReleasedSources(sources []history.PairSources) {
 			a.Failed = !a.Excused
 		}
 	}
+}
+
+// releasedSummary stands in for /v1/summary, which releases up to 4e40a08 don't serve. It has no headline if a check is
+// not ok, because only the server can tell what that means for its prices.
+func releasedSummary(s *status) summary {
+	result := summary{Process: releasedProcess(s), Problems: health.GroupByCause(s.Checks)}
+	switch {
+	case len(result.Problems) > 0:
+	case s.Network != nil && s.Network.Margin != nil && s.Network.Margin.Excluded > 0:
+		result.State, result.Headline = health.Warning, "Degraded"
+	default:
+		result.State, result.Headline = health.OK, "Healthy"
+	}
+	return result
+}
+
+// releasedProcess recognizes a process that doesn't say what it is, as in releases up to 4e40a08.
+func releasedProcess(s *status) process {
+	hasCheck := func(name string) bool {
+		return slices.ContainsFunc(s.Checks, func(c health.Check) bool { return c.Name == name })
+	}
+	switch {
+	case s.Network != nil && s.Network.Self == signing.Address{} && len(s.Network.Members) == 0:
+		return mirrorProcess
+	case s.Network != nil:
+		return nodeProcess
+	case hasCheck("chain"):
+		return relayProcess
+	case hasCheck("start"):
+		return startingProcess
+	}
+	return bootstrapProcess
 }

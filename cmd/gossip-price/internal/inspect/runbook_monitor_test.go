@@ -3,11 +3,8 @@
 package inspect_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"io"
-	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,12 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/inspect"
-	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
@@ -149,36 +142,16 @@ func gather(t *testing.T, member *simulation.Node, instance string, began time.T
 	return values
 }
 
-// runCommands serves a node's API only while the commands run, because virtual time stops while a socket is open.
 func (m *monitor) runCommands(t *testing.T, member *simulation.Node) map[string]string {
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	server, err := api.Listen(ctx, api.Options{Addr: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler)})
-	must(t, err)
-	server.Attach(member.Node)
-	stopped := make(chan error, 1)
-	go func() { stopped <- server.Run(ctx) }()
 	outputs := map[string]string{}
-	for _, a := range m.runbook {
-		if _, done := outputs[a.command]; !done {
-			outputs[a.command] = runCommand(ctx, a.command+" --url http://"+server.Addr())
+	withAPI(t, member.Node, func(url string) {
+		for _, a := range m.runbook {
+			if _, done := outputs[a.command]; !done {
+				outputs[a.command] = runCommand(t.Context(), a.command+" --url "+url)
+			}
 		}
-	}
-	cancel()
-	must(t, <-stopped)
+	})
 	return outputs
-}
-
-// runCommand returns a command's output, followed by its error message.
-func runCommand(ctx context.Context, line string) string {
-	var out strings.Builder
-	env := &cli.Env{Stdout: &out, Stderr: &out, Screen: io.Discard}
-	root := &cobra.Command{SilenceUsage: true}
-	root.AddCommand(inspect.StatusCommand(env), inspect.WhyCommand(env))
-	root.SetArgs(strings.Fields(line))
-	root.SetErr(&out)
-	_ = root.ExecuteContext(ctx) // status fails if the node is not ready
-	return out.String()
 }
 
 // alert is an alert that fired. instance is empty if it is about the whole network.

@@ -243,10 +243,3 @@ func execute(t *testing.T, path, statement string, args ...any) {
 	_, err = db.ExecContext(t.Context(), statement, args...)
 	must(t, errors.Join(err, db.Close()))
 }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

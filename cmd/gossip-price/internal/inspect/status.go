@@ -16,7 +16,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/roster"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/api"
@@ -33,6 +32,8 @@ type status struct {
 	Checks  []health.Check   `json:"checks"`
 	Network *members.Network `json:"network,omitempty"` // nil for a bootstrap node, as is Round
 	Round   *history.Round   `json:"round,omitempty"`   // see latestRound
+
+	summary summary
 }
 
 // StatusCommand returns the status command.
@@ -119,22 +120,31 @@ func fetchStatus(ctx context.Context, node *api.Client) (*status, error) {
 	for i := range s.Checks {
 		s.Ready = s.Ready && s.Checks[i].State != health.Failing
 	}
+	if err := s.fetchNetwork(ctx, node); err != nil {
+		return nil, err
+	}
+	s.summary = fetchSummary(ctx, node, s)
+	return s, nil
+}
+
+// fetchNetwork sets s.Network and s.Round, if the server has them.
+func (s *status) fetchNetwork(ctx context.Context, node *api.Client) error {
 	network := new(members.Network)
 	if err := node.Get(ctx, "/v1/network", nil, network); err != nil {
 		if errors.Is(err, api.ErrNotFound) {
-			return s, nil
+			return nil
 		}
-		return nil, err
+		return err
 	}
 	s.Network = network
 	rounds, err := fetchRounds(ctx, node, url.Values{"limit": {"2"}})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if len(rounds) > 0 {
 		s.Round = latestRound(rounds)
 	}
-	return s, nil
+	return nil
 }
 
 // Limits that keep the output to about one screen.
@@ -151,30 +161,13 @@ func (s *status) String() string {
 		state = "NOT READY"
 	}
 	fmt.Fprintf(&b, "%s  %s  %s\n", state, s.URL, s.Version)
-	switch {
-	case s.isMirror():
-		fmt.Fprintf(&b, "Mirror of network %s\n", s.Network.Name)
-	case s.Network != nil:
-		now := input.FormatTime(s.Network.Time.Time)
-		self := s.Network.Self.String()
-		if name := s.Network.Names[s.Network.Self]; name != "" {
-			self = name + " (" + self + ")"
-		}
-		fmt.Fprintf(&b, "Node %s in network %s, as of %s\n", self, s.Network.Name, now)
-		for _, sentence := range s.Network.RosterSentences() {
-			fmt.Fprintln(&b, sentence)
-		}
-	case s.hasCheck("chain"):
-		b.WriteString("Relay\n")
-	case !s.hasCheck("start"):
-		b.WriteString("Bootstrap node (does not serve prices)\n")
-	}
-	s.writeHealth(&b)
+	s.writeProcess(&b)
+	s.summary.write(&b, len(s.Checks))
 	if s.Round != nil {
 		fmt.Fprintf(&b, "\nRound %s\n", input.FormatTime(s.Round.RoundTime.Time))
 		writePrices(&b, s.Round, s.Network.Names)
 	}
-	if s.Network != nil && !s.isMirror() {
+	if s.Network != nil && s.summary.Process != mirrorProcess {
 		if margin := s.Network.Margin; margin != nil {
 			fmt.Fprintf(&b, "\nSafety margin: %s\n", margin.Text)
 		}
@@ -184,32 +177,27 @@ func (s *status) String() string {
 	return b.String()
 }
 
-// isMirror reports whether the server is a mirror, which has no key and knows no members.
-func (s *status) isMirror() bool {
-	return s.Network != nil && s.Network.Self == signing.Address{} && len(s.Network.Members) == 0
-}
-
-// writeHealth lists the checks that are not ok, each with its remedy, and causes before their consequences.
-func (s *status) writeHealth(b *strings.Builder) {
-	problems := slices.Concat(health.GroupByCause(s.Checks)...)
-	for _, c := range problems {
-		fmt.Fprintf(b, "\n%s %s: %s\n", strings.ToUpper(string(c.State)), c.Name, c.Detail)
-		if advice := cmp.Or(c.Remedy, c.Meaning); advice != "" {
-			fmt.Fprintf(b, "  %s\n", advice)
+// writeProcess says what the server is.
+func (s *status) writeProcess(b *strings.Builder) {
+	switch kind := s.summary.Process; {
+	case kind == relayProcess:
+		b.WriteString("Relay\n")
+	case kind == bootstrapProcess:
+		b.WriteString("Bootstrap node (does not serve prices)\n")
+	case s.Network == nil: // it was still starting
+	case kind == mirrorProcess:
+		fmt.Fprintf(b, "Mirror of network %s\n", s.Network.Name)
+	case kind == nodeProcess:
+		now := input.FormatTime(s.Network.Time.Time)
+		self := s.Network.Self.String()
+		if name := s.Network.Names[s.Network.Self]; name != "" {
+			self = name + " (" + self + ")"
+		}
+		fmt.Fprintf(b, "Node %s in network %s, as of %s\n", self, s.Network.Name, now)
+		for _, sentence := range s.Network.RosterSentences() {
+			fmt.Fprintln(b, sentence)
 		}
 	}
-	checks := global.Plural(len(s.Checks), "check")
-	switch {
-	case len(problems) > 0:
-	case s.Network != nil && s.Network.Margin != nil && s.Network.Margin.Excluded > 0: // checks wait for it to persist
-		fmt.Fprintf(b, "\nDegraded: %s ok so far, but see the safety margin below\n", checks)
-	default:
-		fmt.Fprintf(b, "\nHealthy: %s ok\n", checks)
-	}
-}
-
-func (s *status) hasCheck(name string) bool {
-	return slices.ContainsFunc(s.Checks, func(c health.Check) bool { return c.Name == name })
 }
 
 // writePrices writes one line per pair. If not all of them fit, it shows those that are missing a price.

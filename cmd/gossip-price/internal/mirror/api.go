@@ -255,6 +255,9 @@ func (s *service) Page() http.Handler {
 	})
 }
 
+// Process names the mirror in /v1/summary, which then judges it only by its checks.
+func (*service) Process() string { return "mirror" }
+
 func (s *service) Checks() []health.Check {
 	var newest time.Time
 	var stale []string

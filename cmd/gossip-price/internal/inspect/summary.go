@@ -1,0 +1,63 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/health"
+)
+
+// summary is the response from /v1/summary. The server computes it, for its status page too.
+type summary struct {
+	Process  process          `json:"process"`
+	State    health.State     `json:"state"`
+	Headline string           `json:"headline"`
+	Problems [][]health.Check `json:"problems"` // one group for each root cause
+	Notices  []health.Check   `json:"notices"`  // warnings that don't affect State
+}
+
+// process is the kind of process that serves the API.
+type process string
+
+const (
+	startingProcess  process = "starting"
+	nodeProcess      process = "node"
+	bootstrapProcess process = "bootstrap"
+	relayProcess     process = "relay"
+	mirrorProcess    process = "mirror"
+)
+
+// fetchSummary returns the server's summary. Any error falls back to the rest of the status, because an older release
+// or a proxy may not serve the route, and the exit code must not depend on it.
+func fetchSummary(ctx context.Context, node *api.Client, s *status) summary {
+	var served summary
+	if err := node.Get(ctx, "/v1/summary", nil, &served); err != nil {
+		return releasedSummary(s)
+	}
+	served.Process = cmp.Or(served.Process, releasedProcess(s))
+	return served
+}
+
+// write writes the headline, and then each check that is not ok with its remedy, causes before their consequences.
+func (s *summary) write(b *strings.Builder, checks int) {
+	switch {
+	case s.Headline == "":
+	case len(s.Problems) > 0:
+		fmt.Fprintf(b, "\n%s: %s\n", s.Headline, global.Plural(len(s.Problems), "problem"))
+	case s.State != health.OK:
+		fmt.Fprintf(b, "\n%s: see the prices and safety margin below\n", s.Headline)
+	default:
+		fmt.Fprintf(b, "\n%s: %s ok\n", s.Headline, global.Plural(checks-len(s.Notices), "check"))
+	}
+	for _, c := range append(slices.Concat(s.Problems...), s.Notices...) {
+		fmt.Fprintf(b, "\n%s %s: %s\n", strings.ToUpper(string(c.State)), c.Name, c.Detail)
+		if advice := cmp.Or(c.Remedy, c.Meaning); advice != "" {
+			fmt.Fprintf(b, "  %s\n", advice)
+		}
+	}
+}
