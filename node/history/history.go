@@ -28,6 +28,8 @@ type History struct {
 	policy consensus.Policy
 	self   signing.Address
 	now    func() time.Time
+	// unwitnessed means that the rounds are known only from their certificates, so no member is known to be absent.
+	unwitnessed bool
 
 	// mu guards the fields below. Exported methods lock it, and unexported ones expect it to be held.
 	mu sync.Mutex
@@ -79,14 +81,18 @@ func (h *History) Certified(list []*consensus.Certificate) {
 		if h.confirmsClock(c) {
 			h.forgetFuturePrices(c)
 		}
-		a := h.ensureAttempt(c.Attempt)
-		a.certificates = append(a.certificates, c)
-		for _, newest := range h.newestOfAll(c.Pairs) {
-			newest.certified = max(newest.certified, c.Round)
-		}
-		h.rejudge(c.Round)
-		h.trimMemory(a)
+		h.addCertificate(c)
 	}
+}
+
+func (h *History) addCertificate(c *consensus.Certificate) {
+	a := h.ensureAttempt(c.Attempt)
+	a.certificates = append(a.certificates, c)
+	for _, newest := range h.newestOfAll(c.Pairs) {
+		newest.certified = max(newest.certified, c.Round)
+	}
+	h.rejudge(c.Round)
+	h.trimMemory(a)
 }
 
 // hasCertificate reports whether c is already recorded.

@@ -76,9 +76,13 @@ const maxObserved = 40_000
 func FromCertificates(
 	policy consensus.Policy, list []*consensus.Certificate, stored []StoredPrice, now time.Time,
 ) []Round {
-	// To a History that starts after every round, no round is in the future, and no member is known to be absent.
-	h := NewWithClock(policy, signing.Address{}, consensus.Round(1<<40).Start)
-	h.Certified(list)
+	h := NewWithClock(policy, signing.Address{}, func() time.Time { return now })
+	h.unwitnessed = true
+	for _, c := range list {
+		if !h.hasCertificate(c) {
+			h.addCertificate(c) // unlike Certified, it discards no round that is in the future
+		}
+	}
 	h.Stored(stored)
 	return h.Rounds(nil, Query{}, now)
 }

@@ -127,11 +127,11 @@ func supersedes(later, earlier *agreement.Verdict) bool {
 func (h *History) evidence(a *attempt, now time.Time) *agreement.Evidence {
 	e := &agreement.Evidence{AttemptState: a.state, Certificates: a.certificates}
 	e.Attempt, e.Observations = a.Attempt, a.observations()
-	e.FirstRound = !a.Round.Start().After(h.started)
+	e.FirstRound = h.unwitnessed || !a.Round.Start().After(h.started)
 	start, end, _ := h.policy.Times(a.Attempt)
-	isStarting := start.Before(h.started.Add(connectTime))
-	e.Running = isStarting || !a.ended && now.Before(end)
-	e.Complete = !isStarting && (a.ended || now.After(end.Add(h.policy.ClockSkew+endDelay)))
+	mayHaveMissed := h.unwitnessed || start.Before(h.started.Add(connectTime))
+	e.Running = mayHaveMissed || !a.ended && now.Before(end)
+	e.Complete = !mayHaveMissed && (a.ended || now.After(end.Add(h.policy.ClockSkew+endDelay)))
 	return e
 }
 
