@@ -60,7 +60,8 @@ groups:
             Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_check{job=%q,network=%q,name=~'peers|quorum_possible|quorum_reached'})" $labels.job
             $labels.network | query }}{{ .Labels.instance }}{{ end }}` to see who is offline and who
-            disagrees. Start the offline members, or compare prices with `gossip-price why latest`.
+            disagrees. Start the offline members. If all are online, compare their prices with `gossip-price why
+            latest` and the same `--url`.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#quorumlost
 
       - alert: NoPrices
@@ -122,7 +123,8 @@ groups:
           action: >-
             Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_check{job=%q,network=%q,name=~'duplicate_key'})" $labels.job $labels.network | query
-            }}{{ .Labels.instance }}{{ end }}` to identify the member, and stop one copy. If its operator doesn't know both, the key may be stolen: replace it.
+            }}{{ .Labels.instance }}{{ end }}` to identify the member, and stop one copy. If its operator
+            doesn't know both, the key may be stolen: replace it.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#duplicatekey
 
       # The value is the nodes' median margin. The conditions add up time instead of using `for`, which a flapping
@@ -202,8 +204,9 @@ groups:
             Prometheus can't scrape a node, bootstrap node or relay. Signing continues while a quorum is
             online, and a bootstrap outage only prevents new nodes from joining.
           action: >-
-            Try `curl http://{{ $labels.instance }}/metrics`. If that fails, read the process's log and
-            restart it.
+            Try `curl http://{{ $labels.instance }}/metrics`. If that fails, read the process's log
+            (`journalctl -u 'gossip-price*'` or `docker-compose logs`) and restart it. If it works, check that
+            Prometheus can reach that address.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#nodedown
 
       - alert: NodeRestarting
@@ -245,7 +248,9 @@ groups:
           description: >-
             A target disappeared from Prometheus and is unmonitored. The alert clears after an hour
             regardless.
-          action: 'Unless you removed it deliberately, check prometheus.yml or your service discovery.'
+          action: >-
+            To find the target, query `last_over_time(up[1h]) unless up` in Prometheus. Unless you removed it
+            deliberately, restore it in prometheus.yml or your service discovery.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#targetslost
 
       - alert: NoTargets
@@ -256,7 +261,8 @@ groups:
         annotations:
           summary: 'Prometheus has no gossip-price targets'
           description: 'No job whose name starts with gossip-price has any targets.'
-          action: 'Check the job names and targets in prometheus.yml.'
+          action: >-
+            Fix the job names and targets in prometheus.yml, and reload Prometheus. Until then, no node is monitored.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#notargets
 
   # Problems reported by individual nodes.
@@ -270,7 +276,9 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is not ready'
           description: 'The node has failed its readiness check for 5 minutes.'
-          action: 'Run `gossip-price status --url http://{{ $labels.instance }}` for the cause.'
+          action: >-
+            Run `gossip-price status --url http://{{ $labels.instance }}`, and follow the remedy of the first problem.
+            Causes are listed above their consequences.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#nodenotready
 
       # last_over_time keeps a restart from resetting `for`. NoQuorum clears first, so it can't inhibit
@@ -357,8 +365,8 @@ groups:
             humanizeDuration }}
           description: 'This node has seen no new database row for a pair for more than two rounds.'
           action: >-
-            Run `gossip-price status --url http://{{ $labels.instance }}` and read the `store` and `backlog`
-            checks.
+            Run `gossip-price status --url http://{{ $labels.instance }}`, and follow the remedy of the first problem.
+            Leave the node running: signed prices wait in its journal until they are stored.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#pricesnotstored
 
       - alert: BacklogOld
@@ -653,8 +661,8 @@ groups:
           description: >-
             An on-chain price is missing or out of date, or the relay can't reach the chain or any node.
           action: >-
-            Run `curl -s http://{{ $labels.instance }}/readyz` for the cause. Check the relay's balance,
-            GP_RELAYMAXFEE and GP_RELAYMAXSPEND.
+            Run `gossip-price status --url http://{{ $labels.instance }}` for the cause. If pushes are failing, check
+            the relay's balance (`gossip_price_relay_balance`), GP_RELAYMAXFEE and GP_RELAYMAXSPEND.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaynotready
 
       # Allows twice the relay's heartbeat interval, which relays up to release 68b6298 need if the nodes set
@@ -673,8 +681,8 @@ groups:
             An on-chain price is missing, or older than twice GP_RELAYHEARTBEAT plus 15 minutes. Consumers
             that check its age may reject it.
           action: >-
-            If the nodes have a newer price, read the log of {{ $labels.instance }}. Otherwise, check that the
-            network signs this pair at least once per GP_RELAYHEARTBEAT.
+            Run `gossip-price status --url http://{{ $labels.instance }}` to see whether pushes are failing. If they
+            aren't, run it on a node: the network must sign this pair at least once per GP_RELAYHEARTBEAT.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relayfeedold
 
       # Ignores a zero balance, which is also the value before the first RPC response. RelayNotReady covers an

@@ -41,22 +41,15 @@ func (a alert) action() string {
 	return instance.ReplaceAllString(a["action"], "INSTANCE")
 }
 
-// Each alert must have all its fields, name the instance, link to its section of the runbook, and have unit tests in
-// which it fires and stays silent.
+// Each alert must have all its fields, name the instance, and have unit tests in which it fires and stays silent.
 func TestEveryAlertIsDocumentedAndTested(t *testing.T) {
 	t.Parallel()
 	tests := read(t, alertTestsFile) + read(t, outageTestsFile)
-	// Notifications include the action, so the runbook repeats it only for problems that readers look up on their own.
-	withAction := []string{"DatabaseDown", "QuorumLost", "NoPrices", "DuplicateKey", "FalseRows"}
-	var paragraphs strings.Builder
 	for _, a := range readAlerts(t) {
 		name := a["alert"]
-		if a["summary"] == "" || a["description"] == "" ||
+		if a["summary"] == "" || a["description"] == "" || a["action"] == "" ||
 			!slices.Contains([]string{"critical", "warning", "info"}, a.severity()) {
-			t.Errorf("alert = %v, want a summary, a description and a valid severity", a)
-		}
-		if !strings.HasSuffix(a["runbook_url"], "/docs/alerts.md#"+strings.ToLower(name)) {
-			t.Errorf("%s links to %s, want its section of docs/alerts.md", name, a["runbook_url"])
+			t.Errorf("alert = %v, want a summary, a description, an action and a valid severity", a)
 		}
 		hasInstance := name != "NoTargets" && name != "TargetsLost"
 		if hasInstance != strings.Contains(a.action(), "INSTANCE") {
@@ -69,12 +62,30 @@ func TestEveryAlertIsDocumentedAndTested(t *testing.T) {
 		if !regexp.MustCompile(query + `(- |\z)`).MatchString(tests) {
 			t.Errorf("no unit test checks that %s stays silent", name)
 		}
-		fmt.Fprintf(&paragraphs, "### %s\n\n*%s.* %s\n\n", name, a.severity(), a["description"])
-		if slices.Contains(withAction, name) {
-			paragraphs.WriteString(a.action() + "\n\n")
-		}
 	}
-	section(t, "alerts", paragraphs.String())
+}
+
+// Each alert links to its entry in the runbook. A critical alert's entry includes the action. Those of the other alerts
+// would make the page too long, and are in their notifications.
+func TestRunbookHasEveryAlertAndEveryCriticalAction(t *testing.T) {
+	t.Parallel()
+	const runbook = "https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md"
+	var entries strings.Builder
+	for _, a := range readAlerts(t) {
+		name := a["alert"]
+		if want := runbook + "#" + strings.ToLower(name); a["runbook_url"] != want {
+			t.Errorf("%s links to %s, want %s", name, a["runbook_url"], want)
+		}
+		entry := fmt.Sprintf("### %s\n\n*%s.* %s\n\n", name, a.severity(), a["description"])
+		if a.severity() == "critical" {
+			entry += a.action() + "\n\n"
+		}
+		if strings.Contains(entry, "{{") {
+			t.Errorf("the entry of %s has a Prometheus template, want only text and INSTANCE:\n%s", name, entry)
+		}
+		entries.WriteString(entry)
+	}
+	section(t, "alerts", entries.String())
 }
 
 // Alertmanager accepts any name, so a misspelled one would silently inhibit nothing.
