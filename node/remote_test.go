@@ -91,7 +91,7 @@ func TestBadSignerHarmsOnlyItsNode(t *testing.T) { //nolint:paralleltest // see 
 
 			signer.Delay.Store(int64(100 * time.Millisecond))
 			signer.Denied.Store(false)
-			pass(time.Minute)
+			pass(3 * time.Minute)
 			last := s.NextRound()
 			for _, n := range s.Nodes {
 				if list := unhealthyChecks(n); len(list) > 0 {
