@@ -35,9 +35,9 @@ const (
 // password; other roles do.
 type Server struct{ admin url.URL } // admin is used to create databases
 
-// Start starts a server that runs until t and its subtests finish. Startup takes about two seconds, so share
-// the server: call Start in a top-level test and Database in its parallel subtests. options are passed to
-// postgres, for example "-c", "fsync=on". By default, durability is turned off for speed.
+// Start starts a server that runs until t and its subtests finish. To share it, call Start in a top-level test
+// and Database in its parallel subtests. options are passed to postgres, for example "-c", "fsync=on". By default,
+// durability is turned off for speed.
 func Start(t testing.TB, options ...string) *Server {
 	t.Helper()
 	return start(t, socketPort, options)
@@ -58,14 +58,7 @@ func start(t testing.TB, port string, options []string) *Server {
 	data, rules := filepath.Join(dir, "data"), filepath.Join(dir, "access")
 	writeFile(t, rules, hbaConf)
 	as := unprivileged(t, dir, rules)
-	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
-	defer cancel()
-	initdb := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "--pgdata", data, "--username", "postgres",
-		"--auth", "trust", "--encoding", "UTF8", "--no-locale", "--no-sync")
-	initdb.SysProcAttr = as
-	if out, err := initdb.CombinedOutput(); err != nil {
-		t.Fatalf("initdb: %v\n%s", err, out)
-	}
+	createData(t, bin, dir, as)
 	log := serve(t, as, "INT", append([]string{
 		filepath.Join(bin, "postgres"), "-D", data, "-k", dir, "-c", "listen_addresses=", "-c", "port=" + port,
 		"-c", "fsync=off", "-c", "synchronous_commit=off", "-c", "full_page_writes=off",
