@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
+
+	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
 
 // ownedObjects finds the relations $1 and everything that would be dropped with them. It leaves out TOAST tables and
@@ -70,12 +72,12 @@ func (m *migration) watchCatalog(ctx context.Context, relations []string) (check
 		return nil, fmt.Errorf("list system catalogs: %w", err)
 	}
 	query := fmt.Sprintf(catalogFacts, scan)
-	before, err := m.queryStrings(ctx, query, relations)
+	before, err := sqlrows.Strings(ctx, m.tx, query, relations)
 	if err != nil {
 		return nil, fmt.Errorf("read catalog before the conversion: %w", err)
 	}
 	return func() error {
-		after, err := m.queryStrings(ctx, query, relations)
+		after, err := sqlrows.Strings(ctx, m.tx, query, relations)
 		if err != nil {
 			return fmt.Errorf("read catalog after the conversion: %w", err)
 		}

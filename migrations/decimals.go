@@ -8,6 +8,8 @@ import (
 
 	"ariga.io/atlas/sql/postgres"
 	"ariga.io/atlas/sql/schema"
+
+	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
 
 // The price columns have one of two types. Both represent the same values, and every node version can write
@@ -94,7 +96,7 @@ func (m *migration) setDecimals(ctx context.Context, decimals, digits string) er
 func (m *migration) usesDecimals(ctx context.Context, decimals string) (bool, error) {
 	const fixed = `SELECT attname FROM pg_attribute WHERE attrelid = 'prices'::regclass
 		AND attname = ANY(string_to_array($1, ' ')) AND format_type(atttypid, atttypmod) = $2`
-	columns, err := m.queryStrings(ctx, fixed, strings.Join(priceColumns, " "), fixedType)
+	columns, err := sqlrows.Strings(ctx, m.tx, fixed, strings.Join(priceColumns, " "), fixedType)
 	if err != nil {
 		return false, fmt.Errorf("read types of the price columns: %w", err)
 	}
@@ -108,7 +110,7 @@ func (m *migration) usesDecimals(ctx context.Context, decimals string) (bool, er
 	// Rows copied from a table of fixedType keep their trailing zeros.
 	const long = `SELECT id FROM prices WHERE scale(price) > min_scale(price)
 		OR scale(lowest) > min_scale(lowest) OR scale(highest) > min_scale(highest) LIMIT 1`
-	rows, err := m.queryStrings(ctx, long)
+	rows, err := sqlrows.Strings(ctx, m.tx, long)
 	if err != nil {
 		return false, fmt.Errorf("check prices for trailing zeros: %w", err)
 	}
@@ -118,7 +120,7 @@ func (m *migration) usesDecimals(ctx context.Context, decimals string) (bool, er
 // hasDigitsCheck reports whether the prices table has the digitsCheck constraint.
 func (m *migration) hasDigitsCheck(ctx context.Context) (bool, error) {
 	const query = "SELECT conname FROM pg_constraint WHERE conrelid = 'prices'::regclass AND conname = $1"
-	found, err := m.queryStrings(ctx, query, digitsCheck)
+	found, err := sqlrows.Strings(ctx, m.tx, query, digitsCheck)
 	if err != nil {
 		return false, fmt.Errorf("look up constraint %s: %w", digitsCheck, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
+	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
 
 // addFilled applies the changes that add a column with a fill to an existing table, and returns the rest.
@@ -91,7 +92,7 @@ func (m *migration) fillInserts(ctx context.Context, schemaName string) error {
 		}
 		trigger, table := fillTrigger(&f), pgx.Identifier{schemaName, f.Table.Name}.Sanitize()
 		createFunction, createTrigger := fillSQL(&f)
-		bodies, err := m.queryStrings(ctx, query, table, trigger)
+		bodies, err := sqlrows.Strings(ctx, m.tx, query, table, trigger)
 		if err != nil {
 			return fmt.Errorf("look up trigger %s: %w", trigger, err)
 		}

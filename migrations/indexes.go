@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
+	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
 
 // largeTable is the size, in bytes, from which building an index would hold up inserts noticeably.
@@ -200,8 +201,8 @@ func (m *migration) remainingWork(ctx context.Context, i index) (w indexWork, er
 		return w, err
 	}
 	var invalidErr, buildsErr error
-	w.invalid, invalidErr = m.queryStrings(ctx, invalid, i.name, definition)
-	w.builds, buildsErr = m.queryStrings(ctx, builds, i.name, definition)
+	w.invalid, invalidErr = sqlrows.Strings(ctx, m.tx, invalid, i.name, definition)
+	w.builds, buildsErr = sqlrows.Strings(ctx, m.tx, builds, i.name, definition)
 	sizeErr := m.tx.QueryRowContext(ctx, isLarge, i.name, definition, largeTable).Scan(&w.isLarge)
 	if err := cmp.Or(invalidErr, buildsErr, sizeErr); err != nil {
 		return w, fmt.Errorf("find unindexed tables: %w", err)
@@ -234,7 +235,7 @@ const untunedTables = `SELECT oid::regclass FROM (` + leafTables + `) leaves
 // vacuumed rows. By default, up to a sixth of the table isn't vacuumed. New partitions copy the default partition's
 // settings. The statement blocks neither readers nor writers.
 func (m *migration) tuneVacuum(ctx context.Context) error {
-	untuned, err := m.queryStrings(ctx, untunedTables)
+	untuned, err := sqlrows.Strings(ctx, m.tx, untunedTables)
 	if err != nil {
 		return fmt.Errorf("read vacuum settings: %w", err)
 	}

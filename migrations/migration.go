@@ -110,22 +110,3 @@ func (m *migration) reportProgress(statement string) (stop func()) {
 		reporter.Wait()
 	}
 }
-
-// queryStrings runs a single-column query and returns the values.
-func (m *migration) queryStrings(
-	ctx context.Context, query string, arguments ...any,
-) (texts []string, err error) {
-	rows, err := m.tx.QueryContext(ctx, query, arguments...)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = rows.Close() }()
-	for rows.Next() {
-		var text string
-		if err := rows.Scan(&text); err != nil {
-			return nil, err
-		}
-		texts = append(texts, text)
-	}
-	return texts, rows.Err()
-}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/partitions"
+	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
 
 // addPartitions is the body of the function that creates the partitions for the given months, the current month and
@@ -130,7 +131,7 @@ func (m *migration) rejectChildTables(ctx context.Context) error {
 	} else if is {
 		return errors.New("table prices is a TimescaleDB hypertable, which is already partitioned; run migrate without --partition")
 	}
-	children, err := m.queryStrings(ctx, "SELECT 'table ' || inhrelid::regclass FROM pg_inherits WHERE inhparent = 'prices'::regclass ORDER BY 1")
+	children, err := sqlrows.Strings(ctx, m.tx, "SELECT 'table ' || inhrelid::regclass FROM pg_inherits WHERE inhparent = 'prices'::regclass ORDER BY 1")
 	if err != nil {
 		return fmt.Errorf("find tables that inherit from prices: %w", err)
 	}
@@ -184,11 +185,11 @@ func (t *pricesTable) automation(repair bool) (statements []string) {
 // maintainPartitions updates the function and the partitions' privileges. With repair, it also adds the missing
 // partitions.
 func (m *migration) maintainPartitions(ctx context.Context, t *pricesTable, repair bool) error {
-	restrictions, err := m.queryStrings(ctx, partitions.Restrictions("'prices'::regclass"))
+	restrictions, err := sqlrows.Strings(ctx, m.tx, partitions.Restrictions("'prices'::regclass"))
 	if err != nil {
 		return fmt.Errorf("read privileges on partitions: %w", err)
 	}
-	toSecure, err := m.queryStrings(ctx, partitions.ToSecure("'prices'::regclass"))
+	toSecure, err := sqlrows.Strings(ctx, m.tx, partitions.ToSecure("'prices'::regclass"))
 	if err != nil {
 		return fmt.Errorf("read row-level security of partitions: %w", err)
 	}
@@ -251,8 +252,8 @@ func (m *migration) unpublished(ctx context.Context, statements ...string) ([]st
 		FROM pg_publication WHERE pubname IN (SELECT pubname FROM pg_publication_tables WHERE schemaname = current_schema()
 			AND tablename IN (SELECT 'prices' UNION SELECT relname FROM pg_partition_tree('prices') JOIN pg_class ON oid = relid))
 		ORDER BY 1`
-	pause, err := m.queryStrings(ctx, query, false)
-	resume, resumeErr := m.queryStrings(ctx, query, true)
+	pause, err := sqlrows.Strings(ctx, m.tx, query, false)
+	resume, resumeErr := sqlrows.Strings(ctx, m.tx, query, true)
 	if err = cmp.Or(err, resumeErr); err != nil {
 		return nil, fmt.Errorf("read publications of table prices: %w", err)
 	}

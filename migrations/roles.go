@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/gossip-price/gossip-price/migrations/columns"
+	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
 
 // nodeGrants generates the privileges and policies that node roles are missing in the current schema. $1 lists the
@@ -55,7 +56,7 @@ ORDER BY 1)`
 
 // grantToNodes grants every node role the table privileges that this version needs. It never revokes any.
 func (m *migration) grantToNodes(ctx context.Context) error {
-	statements, err := m.queryStrings(ctx, nodeGrants, columns.Written().String())
+	statements, err := sqlrows.Strings(ctx, m.tx, nodeGrants, columns.Written().String())
 	if err != nil {
 		return fmt.Errorf("read privileges of node roles: %w", err)
 	}

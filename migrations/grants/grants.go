@@ -7,16 +7,14 @@ package grants
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 
 	"github.com/gossip-price/gossip-price/migrations/columns"
+	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
 
 // querier is implemented by *sql.Tx and *sql.DB.
-type querier interface {
-	QueryContext(ctx context.Context, query string, arguments ...any) (*sql.Rows, error)
-}
+type querier interface{ sqlrows.Querier }
 
 // Compare checks a role's privileges against those a node needs. It returns sorted descriptions of the excess
 // and the missing privileges; both are empty for a correctly configured role. An indirect privilege names its
@@ -26,30 +24,13 @@ type querier interface {
 // An empty role means the current user. Any user may call Compare, but the tables must exist in the current
 // schema. Errors come from the server.
 func Compare(ctx context.Context, db querier, role string) (excess, missing []string, err error) {
-	if excess, err = queryStrings(ctx, db, excessQuery, role); err == nil {
-		missing, err = queryStrings(ctx, db, missingQuery, role, columns.Written().String())
+	if excess, err = sqlrows.Strings(ctx, db, excessQuery, role); err == nil {
+		missing, err = sqlrows.Strings(ctx, db, missingQuery, role, columns.Written().String())
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("read privileges of the database user: %w", err)
 	}
 	return excess, missing, nil
-}
-
-// queryStrings runs a single-column query and returns the values.
-func queryStrings(ctx context.Context, db querier, query string, arguments ...any) (texts []string, err error) {
-	rows, err := db.QueryContext(ctx, query, arguments...)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = rows.Close() }()
-	for rows.Next() {
-		var text string
-		if err := rows.Scan(&text); err != nil {
-			return nil, err
-		}
-		texts = append(texts, text)
-	}
-	return texts, rows.Err()
 }
 
 // Written lists the columns of the prices table that every node version writes, back to release 64e38eb.

@@ -34,12 +34,15 @@ func allowedImports() map[string][]string {
 		"migrations/columns":             {"consensus", "consensus/signing"},
 		"migrations/pgurl":               {},
 		"migrations/internal/partitions": {},
-		"migrations/grants":              {"migrations/columns", "migrations/internal/partitions", "migrations/pgurl"},
+		"migrations/internal/sqlrows":    {},
+		"migrations/grants": {
+			"migrations/columns", "migrations/internal/partitions", "migrations/internal/sqlrows", "migrations/pgurl",
+		},
 		"migrations/internal/schemafile": {"migrations/grants"},
 		"migrations/internal/review":     {"migrations/columns", "migrations/grants", "migrations/internal/schemafile"},
 		"migrations": {
 			"migrations/columns", "migrations/grants", "migrations/internal/partitions", "migrations/internal/review",
-			"migrations/internal/schemafile", "migrations/pgurl",
+			"migrations/internal/schemafile", "migrations/internal/sqlrows", "migrations/pgurl",
 		},
 		"gossip": {},
 		"node/members": {
