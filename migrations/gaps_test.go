@@ -14,14 +14,14 @@ import (
 )
 
 // Two past months have rows in the default partition, and a future month has neither rows nor a partition. The names
-// need quoting, and look like format verbs.
+// need quoting, look like format verbs, or equal those in the query for gaps.
 func TestRepairMovesRowsInOrderWithPublicationsPaused(t *testing.T) {
 	t.Parallel()
 	owner := postgrestest.Start(t).Database(t)
 	do(t, owner, `CREATE SCHEMA "Odd"; ALTER ROLE postgres SET search_path = "Odd"`)
 	partitionByMonth(t, owner, "")
 	do(t, owner, `ALTER TABLE prices_default RENAME TO "it's ""100%s""";
-		ALTER TABLE prices ADD "My %d" int;
+		ALTER TABLE prices ADD "My %d" int, ADD low numeric, ADD high numeric;
 		CREATE PUBLICATION everything FOR TABLE prices;
 		CREATE PUBLICATION silent FOR TABLE prices WITH (publish = '');
 		CREATE PUBLICATION "Only ""some""" FOR TABLE "it's ""100%s""" WITH (publish = 'truncate, insert');

@@ -1,14 +1,11 @@
 package migrations
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/partitions"
 	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
@@ -203,59 +200,4 @@ func (m *migration) maintainPartitions(ctx context.Context, t *pricesTable, repa
 		return nil
 	}
 	return m.fillGaps(ctx, t)
-}
-
-// fillGaps adds the partitions that are missing for stored rows and for the next two months, and moves the rows out
-// of the default partition. Rows move between detached tables, so that no trigger on prices fires
-// and no foreign key cascades.
-func (m *migration) fillGaps(ctx context.Context, t *pricesTable) error {
-	const query = `SELECT coalesce(array_agg(low ORDER BY low)::text, ''), coalesce(string_agg(format(
-			'ALTER TABLE prices DETACH PARTITION %%1$s;
-WITH moved AS (DELETE FROM %%4$s WHERE round_time >= %%2$L AND round_time < %%3$L RETURNING *)
-INSERT INTO %%1$s (%%5$s) SELECT %%5$s FROM moved;
-ALTER TABLE prices ATTACH PARTITION %%1$s FOR VALUES FROM (%%2$L) TO (%%3$L)',
-			child, low, high, $1::text, $2::text), E';\n' ORDER BY low) FILTER (WHERE stray IS NOT NULL), '')
-		FROM (%s) gaps, LATERAL (SELECT min(round_time) FROM %s WHERE round_time >= low AND round_time < high) rows (stray)
-		WHERE stray IS NOT NULL OR high > now()`
-	var months, move string
-	err := m.tx.QueryRowContext(ctx, fmt.Sprintf(query, partitions.Gaps("'prices'::regclass"), t.defaultPartition),
-		t.defaultPartition, t.columns).Scan(&months, &move)
-	if err != nil {
-		return fmt.Errorf("find months without a partition: %w", err)
-	}
-	add := "SELECT prices_add_partitions('" + months + "'::timestamptz[])"
-	switch {
-	case months == "":
-		return nil
-	case move == "":
-		return m.run(ctx, add)
-	}
-	statements, err := m.unpublished(ctx, "ALTER TABLE prices DETACH PARTITION "+t.defaultPartition, add, move,
-		"ALTER TABLE prices ATTACH PARTITION "+t.defaultPartition+" DEFAULT")
-	if err != nil {
-		return err
-	}
-	err = m.runAll(ctx, statements...)
-	if pgErr, is := errors.AsType[*pgconn.PgError](err); is && pgErr.Code == "23503" { // foreign_key_violation
-		return fmt.Errorf("move rows out of %s: %s Drop that table's foreign key to prices, repeat the command, "+
-			"then add the key again: %w", t.defaultPartition, pgErr.Detail, pgErr)
-	}
-	return err
-}
-
-// unpublished wraps statements that copy rows, so that logical replication skips them. A subscriber already has
-// these rows, and would stop at the first duplicate. Other transactions never see the changed publications.
-func (m *migration) unpublished(ctx context.Context, statements ...string) ([]string, error) {
-	const query = `SELECT format('ALTER PUBLICATION %I SET (publish = %L)', pubname, CASE WHEN $1 THEN concat_ws(', ',
-			CASE WHEN pubinsert THEN 'insert' END, CASE WHEN pubupdate THEN 'update' END,
-			CASE WHEN pubdelete THEN 'delete' END, CASE WHEN pubtruncate THEN 'truncate' END) ELSE '' END)
-		FROM pg_publication WHERE pubname IN (SELECT pubname FROM pg_publication_tables WHERE schemaname = current_schema()
-			AND tablename IN (SELECT 'prices' UNION SELECT relname FROM pg_partition_tree('prices') JOIN pg_class ON oid = relid))
-		ORDER BY 1`
-	pause, err := sqlrows.Strings(ctx, m.tx, query, false)
-	resume, resumeErr := sqlrows.Strings(ctx, m.tx, query, true)
-	if err = cmp.Or(err, resumeErr); err != nil {
-		return nil, fmt.Errorf("read publications of table prices: %w", err)
-	}
-	return slices.Concat(pause, statements, resume), nil
 }
