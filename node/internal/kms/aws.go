@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"regexp"
 	"strings"
@@ -69,8 +68,6 @@ func (k *awsKey) configure(ctx context.Context) error {
 		// The default delays would outlast the caller's deadline, which would then hide the cause.
 		o.Retryer = retry.AddWithMaxBackoffDelay(o.Retryer, 50*time.Millisecond)
 		o.HTTPClient = smithyhttp.ClientDoFunc(func(request *http.Request) (*http.Response, error) {
-			// Hide the body's WriteTo. It fails after a fast response, and net/http then drops the connection.
-			request.Body = struct{ io.ReadCloser }{request.Body}
 			response, err := cfg.HTTPClient.Do(request)
 			if err == nil {
 				response.Body = http.MaxBytesReader(nil, response.Body, maxOutput)
