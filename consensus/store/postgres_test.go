@@ -149,12 +149,13 @@ func run(t *testing.T, address, statement string) {
 	_ = conn.Close(t.Context())
 }
 
-// tableRows returns the size of a large table: TEST_ROWS, or by default a size that takes a few seconds to fill.
+// tableRows returns the size of a large table. Unless TEST_ROWS sets it, the table spans just over a day, and Postgres
+// chooses the same indexes as for a million rows.
 func tableRows(t *testing.T) int {
 	t.Helper()
 	text := os.Getenv("TEST_ROWS")
 	if text == "" {
-		return 1_000_000
+		return 300_000
 	}
 	rows, err := strconv.Atoi(text)
 	if err != nil {
