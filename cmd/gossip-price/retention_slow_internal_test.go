@@ -513,9 +513,12 @@ func TestPartitionAndPruneWorkWhileNodesWrite(t *testing.T) {
 	t.Parallel()
 	owner, node := postgrestest.Start(t).NodeDatabase(t)
 	migrateWithRole(t, owner, node)
-	// From July 1 to September 8. The cutoff leaves more than one batch to delete from August.
-	rows := pastRows(t, storetest.NewNetwork(t, "acme", 1, 1), time.Date(2026, 7, 1, 0, 0, 0, 0, time.UTC), 4*time.Hour, 420)
-	const cutoff, pruned = "2026-08-25", 55 * 6 * 50
+	const cutoff = "2026-08-25"
+	acme := storetest.NewNetwork(t, "acme", 1, 1)
+	july := pastRows(t, acme, time.Date(2026, 7, 1, 0, 0, 0, 0, time.UTC), 72*time.Hour, 11)
+	august := pastRows(t, acme, time.Date(2026, 8, 1, 0, 0, 0, 0, time.UTC), 5*time.Hour, 110) // more than one batch
+	kept := pastRows(t, acme, time.Date(2026, 8, 25, 0, 0, 0, 0, time.UTC), 24*time.Hour, 15)  // until September 8
+	rows, pruned := slices.Concat(july, august, kept), len(july)+len(august)
 	signer := rows[0].FirstSigner
 	expect(t, 0, "", "", jsonLines(t, rows...), mirrorArgs(signer, node, "-")...)
 	network := startDevnet(t, t.TempDir(), node)
