@@ -179,8 +179,8 @@ check_typescript() {
 
 # install_python_package follows the guide: it installs from a git URL and from a checkout, into $tmp/venv.
 install_python_package() (
-  mkdir -p "$tmp/checkout/docs/examples" # pip builds in place
-  cp -R "$ROOT/docs/examples/python" "$tmp/checkout/docs/examples"
+  mkdir -p "$tmp/checkout/deploy" # pip builds in place
+  cp -R "$ROOT/deploy/python" "$tmp/checkout/deploy"
   cd "$tmp/checkout"
   git init -q
   git add .
@@ -189,20 +189,20 @@ install_python_package() (
   # The environment borrows pip and the dependencies from $PYTHON, so nothing is downloaded.
   "$PYTHON" -c 'import sys; print(*sys.path, sep="\n")' >"$(echo "$tmp"/venv/lib/*/site-packages)/borrowed.pth"
   local_block docs/guides/clients.md 'pip install' |
-    sed "s|https://HOST/REPOSITORY|file://$PWD|" |
+    sed "s|https://github.com/gossip-price/gossip-price|file://$PWD|" |
     sed "s|^pip install|$tmp/venv/bin/python -m & -q --no-index --no-build-isolation|" | bash -e
 )
 
 check_python() {
   say "Python: flake8, mypy, tests ($("$PYTHON" --version))"
-  cd "$ROOT/docs/examples/python"
+  cd "$ROOT/deploy/python"
   "$PYTHON" -m flake8 --max-line-length 130
   "$PYTHON" -m mypy --strict --cache-dir /dev/null gossip_price.py
   timeout 300 "$PYTHON" -m unittest
 
   say "Python: the guide"
   cd "$ROOT"
-  local_block docs/guides/clients.md 'python3 docs/' | sed "s|^python3|$PYTHON|" >"$tmp/script.sh"
+  local_block docs/guides/clients.md 'python3 deploy/' | sed "s|^python3|$PYTHON|" >"$tmp/script.sh"
   expect 'Z ETH-USD [0-9.]+$' "$(bash "$tmp/script.sh")"
   install_python_package
   cd "$tmp/price-demo"
@@ -224,7 +224,7 @@ check_coincurve() {
   say "Python: coincurve"
   micromamba create --quiet --yes --prefix "$tmp/coincurve" --override-channels --channel conda-forge \
     'python>=3.11' coincurve ecdsa pycryptodomex
-  cd "$ROOT/docs/examples/python"
+  cd "$ROOT/deploy/python"
   timeout 300 "$tmp/coincurve/bin/python" -m unittest -k VerifierTest
 }
 
@@ -240,7 +240,7 @@ check_released_programs() {
   local python=$tmp/venv/bin/python start=('import { readFileSync }' 'import { GossipPriceError')
   say "programs for the released clients"
   cd "$tmp/price-demo"
-  cp "$ROOT/deploy/typescript/test/released-program.mts" "$ROOT/docs/examples/python/released_program.py" .
+  cp "$ROOT/deploy/typescript/test/released-program.mts" "$ROOT/deploy/python/released_program.py" .
   released_examples fab73d3 "${start[@]}" 'for await (const { roundTime' >released-fab73d3.mts
   released_examples 6837c82 "${start[@]}" 'const time' 'for await (const update' >released-6837c82.mts
   released_examples 4e40a08 "${start[@]}" 'const time' 'const tradeTime' >released-4e40a08.mts

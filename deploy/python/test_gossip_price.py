@@ -29,7 +29,7 @@ from unittest import mock
 import gossip_price
 from gossip_price import Client, GossipPriceError, StalePair, Verifier
 
-ROOT = Path(__file__).resolve().parents[3]
+ROOT = Path(__file__).resolve().parents[2]
 VECTORS = json.loads((ROOT / "consensus/testdata/vectors.json").read_text())
 SHARED = json.loads(subprocess.check_output(["node", ROOT / "deploy/typescript/test/cases.js"], timeout=60))
 HISTORY = json.loads(subprocess.check_output(["node", ROOT / "deploy/typescript/test/history-cases.js"], timeout=60))
