@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds a release in dist/: a static binary for each platform, the TypeScript client, the PKCS#11 wrapper,
-# licenses and checksums. .github/workflows/release.yml publishes it.
+# Builds a release in dist/: a static binary for each platform, the TypeScript and Python clients, the PKCS#11
+# wrapper, licenses and checksums. .github/workflows/release.yml publishes it.
 # usage: scripts/release.sh            builds HEAD, and fails if there are uncommitted changes
 #        scripts/release.sh --check    fails if the build isn't reproducible or a license is unknown
 #
@@ -14,10 +14,12 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 readonly TARGETS=(linux/amd64 linux/arm64 darwin/amd64 darwin/arm64)
 readonly PINS=scripts/release-toolchain.txt
+readonly WHEEL_TOOLS=(python=3.13.16 setuptools=84.0.0 libzlib=1.3.2) # these determine the bytes of the wheel
 toolchain=${XDG_CACHE_HOME:-$HOME/.cache}/gossip-price/zig-$(sha256sum <"$PINS" | cut -c 1-12)
 
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
+umask 022 # the wheel records the permissions of its files
 
 # The machine's Go settings must not affect the binaries.
 export GOAMD64=v1 GOARM64=v8.0 GOWORK=off GOEXPERIMENT='' GOFLAGS=-buildvcs=false
@@ -27,17 +29,21 @@ export CGO_{C,CPP,CXX,F,LD}FLAGS=-O2 # an empty value would fall back to "go env
 export GIT_CONFIG_GLOBAL=$tmp/gitconfig
 printf '[safe]\n\tdirectory = *\n' >"$GIT_CONFIG_GLOBAL"
 
+# conda_install installs packages from conda-forge: conda_install DIRECTORY ARGUMENT...
+conda_install() {
+  have micromamba || die "micromamba is missing, and is needed to install the pinned build tools." \
+    "Install it and put it on PATH: https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html"
+  micromamba create --quiet --yes --prefix "$1" --override-channels --channel conda-forge "${@:2}" >&2
+}
+
 # need_toolchain installs readelf and the pinned C toolchain if they are missing.
 need_toolchain() {
   need readelf binutils
   [ ! -f "$toolchain/LICENSE" ] || return 0
   [ "$(uname -sm)" = "Linux x86_64" ] || die "the pinned C toolchain runs only on x86-64 Linux: use such a machine"
-  have micromamba || die "micromamba is missing, and is needed to install the C toolchain in $PINS." \
-    "Install it and put it on PATH: https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html"
   say "installing the C toolchain in $toolchain; the first build for each architecture also compiles musl"
   rm -rf "$toolchain"
-  CONDA_PKGS_DIRS=$tmp/packages micromamba create --quiet --yes --prefix "$toolchain" \
-    --override-channels --channel conda-forge --file "$PINS" >&2
+  CONDA_PKGS_DIRS=$tmp/packages conda_install "$toolchain" --file "$PINS"
   # The package doesn't install Zig's license. Copying it last also marks the installation as complete.
   cp "$(find "$tmp/packages" -path '*/zig_impl_*/info/licenses/*/LICENSE')" "$toolchain/LICENSE"
 }
@@ -167,14 +173,34 @@ pack_client() (
   mv gossip-price-*.tgz "$OLDPWD/dist/gossip-price-client.tgz"
 ) >&2
 
+# python_version converts a tag to a version that pip accepts: v1.2.3 to 1.2.3, v1.2.3-rc.1 to 1.2.3rc1, and any
+# prerelease that Python has no name for, such as v1.2.3-test, to 1.2.3.dev0.
+python_version() { sed -E 's/^v//; s/^([0-9.]+)-(alpha|beta|rc)\.?([0-9]*)$/\1\2\3/; s/-.*/.dev0/' <<<"$1"; }
+
+# build_wheel builds the Python client, with the release's version if it has one: build_wheel CLONE VERSION DIRECTORY
+build_wheel() (
+  [ -d "$tmp/python" ] || conda_install "$tmp/python" "${WHEEL_TOOLS[@]}"
+  cd "$1/deploy/python"
+  [[ $2 != v* ]] || sed -i "s/^version = .*/version = \"$(python_version "$2")\"/" pyproject.toml
+  env -i HOME="$tmp" SOURCE_DATE_EPOCH="$(git log -1 --format=%ct)" "$tmp/python/bin/python" -c \
+    'import sys, setuptools.build_meta as backend; backend.build_wheel(sys.argv[1])' "$3" >"$tmp/wheel.log" 2>&1 ||
+    die "building the wheel failed: $(cat "$tmp/wheel.log")"
+)
+
 check() {
-  local clone
+  local clone file wheel=gossip_price-1.2.3rc1-py3-none-any.whl
   need_toolchain
   linked | licenses >/dev/null
   for clone in a b; do
     build "$tmp/$clone" "${TARGETS[0]}" "$tmp/$clone.binary"
+    build_wheel "$tmp/$clone" v1.2.3-rc.1 "$tmp/$clone.dist"
   done
   cmp "$tmp"/{a,b}.binary || die "the build is not reproducible: the binary depends on the build directory"
+  cmp "$tmp"/{a,b}.dist/"$wheel" || die "the build is not reproducible: two builds of $wheel differ"
+  "$tmp/python/bin/python" -m zipfile --extract "$tmp/a.dist/$wheel" "$tmp/wheel"
+  for file in gossip_price.py gossip_price-stubs/__init__.pyi gossip_price-1.2.3rc1.dist-info/licenses/LICENSE; do
+    [ -s "$tmp/wheel/$file" ] || die "$file is missing from the wheel"
+  done
   say "builds in two directories are identical ($SECONDS s)"
 }
 
@@ -201,6 +227,7 @@ release() {
   version=$(go version -m "dist/gossip-price-${TARGETS[0]/\//-}" | awk '$1 == "mod" { print $3 }')
   version=$(sed -E 's/^v.+[-.][0-9]{14}-//' <<<"$version") # shorten a pseudo-version, as the program does
   pack_client "$tmp/clone" "$version"
+  build_wheel "$tmp/clone" "$version" "$PWD/dist"
   (cd dist && sha256sum -- * >"$tmp/sums" && mv "$tmp/sums" SHA256SUMS)
   say "built $version in dist/ with $(go env GOVERSION) in $SECONDS s"
 }
