@@ -1,8 +1,8 @@
 # Each group opens at most one pull request a month. The recorded releases in test/released/testdata must not
 # change, so directories are listed by name.
 #
-# Update these by hand: the Go image, which the Dockerfile and the workflows share (see scripts/images.sh), and
-# actionlint.mod and apidiff.mod in scripts/tools.
+# Update these by hand: the Go image, which the Dockerfile and the workflows share (see scripts/images.sh),
+# actionlint.mod and apidiff.mod in scripts/tools, and WHEEL_TOOLS in scripts/release.sh.
 version: 2
 updates:
   - package-ecosystem: gomod
@@ -34,6 +34,13 @@ updates:
     schedule: {interval: monthly}
     groups:
       contracts: {patterns: ["*"]}
+
+  - package-ecosystem: pip
+    directories: [/deploy/python, /docs/examples/python] # the second is a copy, which must stay identical
+    schedule: {interval: monthly}
+    versioning-strategy: increase-if-necessary # the lower bounds allow Debian's packages
+    groups:
+      python: {patterns: ["*"]}
 
   - package-ecosystem: github-actions
     directory: /
