@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Lints, type-checks and tests the TypeScript package and the Python example, and runs their guide against a devnet.
+# Lints, type-checks and tests the TypeScript and Python clients. It also installs them outside the checkout, and
+# runs their guide against a devnet.
 # usage: scripts/clients.sh
 #
 # It needs Go, Chromium, Node.js and Python 3.11. The package supports Node.js 20 and later, but these checks also
@@ -15,7 +16,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 readonly ROOT=$PWD PYTHON=${PYTHON:-/usr/bin/python3}
 export PYTHONDONTWRITEBYTECODE=1 PYTHONUNBUFFERED=1
 export npm_config_audit=false npm_config_fund=false npm_config_prefer_offline=true npm_config_update_notifier=false
-readonly RELEASE=fab73d3 # the last release that can't stream a list of pairs
+# The last release that can't stream a list of pairs or list pending prices, so it tests the clients' fallbacks.
+readonly RELEASE=fab73d3
 readonly RELEASED=${XDG_CACHE_HOME:-$HOME/.cache}/gossip-price/gossip-price-$RELEASE
 servers=() example=''
 
@@ -131,9 +133,20 @@ expect() {
   grep -qE "$1" <<<"$2" || die "the example's output doesn't match $1"
 }
 
-# install_package follows the guide: it builds the tarball and installs it into $tmp/price-demo.
+# clone_clients commits the clients, with any uncommitted changes, to $tmp/origin.git, and clones that to $tmp/clone.
+clone_clients() {
+  local git=(git --git-dir "$tmp/origin.git" --work-tree "$ROOT")
+  git init -q --bare "$tmp/origin.git"
+  "${git[@]}" add deploy/typescript deploy/python docs/examples/python
+  "${git[@]}" -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm test
+  git clone -q "file://$tmp/origin.git" "$tmp/clone"
+}
+
+# install_package follows the guide: it builds the tarball and installs it into $tmp/price-demo. It starts from a
+# clone, because npm can't install a subdirectory of a git URL.
 install_package() {
   say "npm pack and npm install"
+  cd "$tmp/clone"
   local_block docs/guides/clients.md 'mkdir -p' >"$tmp/install.sh"
   # set -e ignores a failure before &&, so chain the lines too.
   npm_config_loglevel=warn bash -c "$(sed '$!s/$/ \&\&/' "$tmp/install.sh")" >"$tmp/install.log" ||
@@ -143,7 +156,9 @@ install_package() {
 check_typescript() {
   say "TypeScript: eslint, tests (Node.js $(node --version))"
   cd "$ROOT/deploy/typescript"
-  npm run --silent lint # npm pack has run tsc
+  rm -rf node_modules dist
+  mv "$tmp"/clone/deploy/typescript/{node_modules,dist} . # npm ci and tsc have already run on the same sources
+  npm run --silent lint
   timeout 300 node --test --test-reporter=spec test/*.test.js
 
   say "TypeScript: the guide, with the installed package"
@@ -177,33 +192,54 @@ check_typescript() {
   expect '^malformed - id does not match' "$(node verify.mjs)"
 }
 
-# install_python_package follows the guide: it installs from a git URL and from a checkout, into $tmp/venv.
-install_python_package() (
-  mkdir -p "$tmp/checkout/deploy" # pip builds in place
-  cp -R "$ROOT/deploy/python" "$tmp/checkout/deploy"
-  cd "$tmp/checkout"
-  git init -q
-  git add .
-  git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm test
-  "$PYTHON" -m venv --without-pip "$tmp/venv"
+# released_examples prints code blocks of a release's guide, with the devnet's URL: released_examples COMMIT TEXT...
+released_examples() {
+  local text guide=$tmp/guide-$1
+  trusted_git -C "$ROOT" show "$1:docs/guides/clients.md" | sed "s|http://127.0.0.1:9000|$TEST_URL|g; s|~/|$tmp/|g" >"$guide"
+  for text in "${@:2}"; do block "$guide" "$text"; done
+}
+
+# check_script runs a command that prints a price with the Python client: check_script COMMAND
+check_script() { expect 'Z ETH-USD [0-9.]+$' "$(bash -c "${1/#python3/$PYTHON}")"; }
+
+# check_pip runs a pip command in the clone, with a new $tmp/venv, and uses the client from elsewhere: check_pip COMMAND
+check_pip() (
+  local python=$tmp/venv/bin/python command
+  say "$1"
+  "$PYTHON" -m venv --clear --without-pip "$tmp/venv"
   # The environment borrows pip and the dependencies from $PYTHON, so nothing is downloaded.
   "$PYTHON" -c 'import sys; print(*sys.path, sep="\n")' >"$(echo "$tmp"/venv/lib/*/site-packages)/borrowed.pth"
-  local_block docs/guides/clients.md 'pip install' |
-    sed "s|https://github.com/gossip-price/gossip-price|file://$PWD|" |
-    sed "s|^pip install|$tmp/venv/bin/python -m & -q --no-index --no-build-isolation|" | bash -e
+  command=$(sed -E "s|git\+https://[^#]+|git+file://$tmp/origin.git|" <<<"${1#pip install}")
+  cd "$tmp/clone"
+  bash -c "$python -m pip install -q --no-index --no-build-isolation $command"
+  cd "$tmp/price-demo"
+  "$python" -c 'import importlib.metadata; importlib.metadata.distribution("gossip-price")'
+  check_script "$python -m gossip_price --url $TEST_URL --network devnet --roster roster.txt --max-age 60 ETH-USD"
 )
+
+# install_python_package tries each way to install the client. The guide's last one, the wheel, stays in $tmp/venv.
+install_python_package() {
+  local commands command
+  "$PYTHON" -m pip wheel -q --no-index --no-build-isolation --no-deps --wheel-dir "$tmp/clone" "$tmp/clone/deploy/python"
+  commands=$(
+    released_examples 4e40a08 'pip install' &&
+      echo 'pip install -e ./docs/examples/python' &&
+      local_block docs/guides/clients.md 'pip install'
+  )
+  while read -r -u 3 command; do check_pip "$command"; done 3<<<"$commands"
+}
 
 check_python() {
   say "Python: flake8, mypy, tests ($("$PYTHON" --version))"
   cd "$ROOT/deploy/python"
-  "$PYTHON" -m flake8 --max-line-length 130
-  "$PYTHON" -m mypy --strict --cache-dir /dev/null gossip_price.py
+  "$PYTHON" -m flake8 --max-line-length 130 . "$ROOT/docs/examples/python"
+  "$PYTHON" -m mypy --strict --cache-dir "$tmp/mypy" gossip_price.py
   timeout 300 "$PYTHON" -m unittest
 
   say "Python: the guide"
   cd "$ROOT"
-  local_block docs/guides/clients.md 'python3 deploy/' | sed "s|^python3|$PYTHON|" >"$tmp/script.sh"
-  expect 'Z ETH-USD [0-9.]+$' "$(bash "$tmp/script.sh")"
+  check_script "$(local_block docs/guides/clients.md 'python3 deploy/')"
+  check_script "$(released_examples 4e40a08 'python3 docs/')"
   install_python_package
   cd "$tmp/price-demo"
   local_block docs/guides/clients.md 'from pathlib' >example.py
@@ -228,13 +264,6 @@ check_coincurve() {
   timeout 300 "$tmp/coincurve/bin/python" -m unittest -k VerifierTest
 }
 
-# released_examples prints code blocks of a release's guide, with the devnet's URL: released_examples COMMIT TEXT...
-released_examples() {
-  local text guide=$tmp/guide-$1
-  trusted_git -C "$ROOT" show "$1:docs/guides/clients.md" | sed "s|http://127.0.0.1:9000|$TEST_URL|g" >"$guide"
-  for text in "${@:2}"; do block "$guide" "$text"; done
-}
-
 # check_released_programs compiles and runs programs for the released clients with the installed packages.
 check_released_programs() {
   local python=$tmp/venv/bin/python start=('import { readFileSync }' 'import { GossipPriceError')
@@ -249,7 +278,7 @@ check_released_programs() {
   released_examples 6837c82 'from pathlib' 'from datetime' | sed '/update/d' >released_6837c82.py # without the first endless loop
   "$ROOT/deploy/typescript/node_modules/.bin/tsc" --strict --module nodenext --target es2022 released-*.mts
   # This passes only if the installed package has types.
-  "$PYTHON" -m mypy --strict --cache-dir /dev/null --python-executable "$python" released_*.py example.py more.py
+  "$PYTHON" -m mypy --strict --cache-dir "$tmp/mypy" --python-executable "$python" released_*.py example.py more.py
   node released-program.mjs
   "$python" released_program.py
   timeout 120 node released-4e40a08.mjs
@@ -291,6 +320,7 @@ main() {
   tmp=$(mktemp -d)
   trap cleanup EXIT
   start_servers
+  clone_clients
   install_package
   check_typescript
   check_python
