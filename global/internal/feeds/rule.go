@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Rule is a price rule: how a node combines the prices of its sources into one. source.Rule is an alias of it, so a
-// method would become public.
+// Rule is a price rule: how a node combines the prices of its sources into one. The released source.Rule can't be an
+// alias of it without changing the API, so RuleOrFirst converts that type where it enters.
 type Rule string
 
 // The price rules. A new one needs a case in ParseRule, and in vote in global/source/internal/rules.
@@ -26,9 +26,9 @@ func ParseRule(text string) (Rule, error) {
 
 // RuleOrFirst returns the rule that applies when a program has set rule without parsing it: First, unless it is
 // exactly one of the rules.
-func RuleOrFirst(rule Rule) Rule {
-	if parsed, err := ParseRule(string(rule)); err != nil || parsed != rule {
-		return First
+func RuleOrFirst[T ~string](rule T) Rule {
+	if parsed, err := ParseRule(string(rule)); err == nil && parsed == Rule(rule) {
+		return parsed
 	}
-	return rule
+	return First
 }
