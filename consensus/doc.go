@@ -1,7 +1,8 @@
 // Package consensus verifies signed prices, offline and without trusting their source.
 //
-// A [Row] is one price with its signatures. It decodes from the JSON of a node's API, and from that of Postgres's
-// row_to_json. A [Verifier] checks that a quorum of the round's members signed it:
+// A [Row] is one price with its signatures. It decodes from JSON: an element of "prices" in a node's /v1/prices,
+// the "proof" in /v1/prices/latest, or Postgres's row_to_json. A [Verifier] checks that a quorum of the round's
+// members signed it:
 //
 //	// verify returns the row in data, if a quorum of the network's members signed it.
 //	func verify(data []byte, network string, members roster.Source) (consensus.Row, error) {

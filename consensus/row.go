@@ -92,7 +92,9 @@ const (
 	maxProof  = 20   // hashes per proof; no report has 2^20 leaves
 )
 
-// Verifier returns a Verifier that checks each row against the members and quorum of its round.
+// Verifier returns a Verifier that checks each row against the members and quorum of its round. Set Dated, or
+// Roster and Quorum, because a policy without members accepts any key. The Verifier ignores p.Network, so compare
+// each row's Network with the one that you expect.
 func (p *Policy) Verifier() *Verifier {
 	in := func(round Round) (func(signing.Address) bool, int) {
 		term := p.In(round)

@@ -13,8 +13,21 @@
 //		fmt.Println(err)
 //	}
 //
-// Here fundSource implements [Source]. Without a Source, the node queries the exchanges in its settings. Set
-// Parts.Observe to be told of each signed price. [New] and [Node.Run] run a node without the HTTP API.
+// Set Parts.Observe to be told of each signed price. [New] and [Node.Run] run a node without the HTTP API.
+//
+// Without a [Source], the node queries the exchanges in its settings. Your own Source reports each price with the
+// time at which it was observed:
+//
+//	func (fundSource) Fetch(_ context.Context, pairs []price.Pair, found func(price.Quote)) error {
+//		value, err := price.Parse("102.75")
+//		if err != nil {
+//			return err
+//		}
+//		for _, pair := range pairs {
+//			found(price.Quote{Pair: pair, Price: value, At: time.Now().UTC()})
+//		}
+//		return nil
+//	}
 //
 // # Inside a node
 //

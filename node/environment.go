@@ -62,7 +62,8 @@ func loadEnvironment(ctx context.Context, cfg config.Config, parts Parts) (envir
 	}, nil
 }
 
-// Policy returns the consensus policy that the settings define.
+// Policy returns the consensus policy that the settings define. If cfg names a roster file, it must come from
+// config.Load, which reads that file. Otherwise the policy has no members, and accepts any key.
 func Policy(cfg config.Config) consensus.Policy {
 	var dated roster.Source // avoid a non-nil interface that holds a nil pointer
 	if cfg.Roster != nil {

@@ -20,8 +20,8 @@ import (
 )
 
 // Source provides a node's prices. Fetch calls found once per pair, never concurrently, with a quote that has
-// either a price or the reason why there is none. It returns when ctx is done at the latest, with an error
-// if any pair has no price.
+// either a Price and its time At, or the reason why there is no price. It returns when ctx is done at the latest,
+// with an error if any pair has no price.
 type Source interface {
 	Fetch(ctx context.Context, pairs []price.Pair, found func(price.Quote)) error
 }

@@ -5,7 +5,7 @@
 //
 //	cfg, err := config.Parse(map[string]string{"GP_PAIRS": "ETH-USD,BTC-USD", "GP_FETCHPRICEINTERVAL": "15s"})
 //
-// Both report all invalid settings in a single error. docs/reference/settings.md and [Settings] list the names.
+// Both report all invalid settings in a single error. The command "gossip-price config --explain" describes each one.
 package config
 
 import (

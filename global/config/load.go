@@ -211,7 +211,9 @@ func Validate(settings map[string]string) error {
 	return err
 }
 
-// Parse is like Validate, but also returns the defaults overridden by the given settings.
+// Parse returns the defaults, overridden by the given GP_ settings. It reads neither the environment nor any file.
+// A node reads its roster file when it starts, but for a feeds file, call [Config.ReadFeeds]. The error has the same
+// form as Load's.
 func Parse(settings map[string]string) (Config, error) {
 	var r raw
 	var p parser

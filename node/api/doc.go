@@ -57,7 +57,15 @@
 //
 // # Read prices
 //
-// For a pair's latest price, pass "/v1/prices/latest" and a [Latest] to [Client.Get], and verify the result's Proof.
+// This reads a pair's latest price. Only latest.Proof is signed, so verify that row, and take the price from it.
+//
+//	var latest api.Latest
+//	query := url.Values{"pair": {"ETH-USD"}}
+//	if err := client.Get(ctx, "/v1/prices/latest", query, &latest); err != nil {
+//		fmt.Println(err)
+//		return
+//	}
+//
 // For past prices, pass [Client.List] to [store.Pages]. [Client.Candles] returns summaries, which aren't signed.
 // docs/reference/api.md describes all routes.
 //

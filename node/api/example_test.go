@@ -75,9 +75,10 @@ func ExampleClient_Get() {
 	node := startNode()
 	defer node.stop()
 
+	ctx, client := context.Background(), api.NewClient(node.url)
 	var latest api.Latest
 	query := url.Values{"pair": {"ETH-USD"}}
-	if err := api.NewClient(node.url).Get(context.Background(), "/v1/prices/latest", query, &latest); err != nil {
+	if err := client.Get(ctx, "/v1/prices/latest", query, &latest); err != nil {
 		fmt.Println(err)
 		return
 	}
