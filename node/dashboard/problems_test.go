@@ -7,9 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
@@ -260,38 +258,16 @@ func TestHeadingNamesTheProductOnce(t *testing.T) {
 	}
 }
 
-// justDisconnected returns a member whose connection has closed since its last status heartbeat.
-func justDisconnected(t *testing.T, now time.Time) members.Member {
-	t.Helper()
-	key, err := signing.GenerateKey()
-	if err != nil {
-		t.Fatal(err)
-	}
-	self, other := signing.Address{}, key.Address()
-	policy := consensus.Policy{Network: "main", Interval: time.Minute, Quorum: 2, Roster: []signing.Address{self, other}}
-	heartbeat, err := members.New(policy, other).Heartbeat(now, key, &members.Own{Started: now})
-	if err != nil {
-		t.Fatal(err)
-	}
-	view := members.New(policy, self)
-	if err := view.Receive(now, heartbeat); err != nil {
-		t.Fatal(err)
-	}
-	view.Network(now, []signing.Address{other})
-	return view.Network(now, nil).Members[1]
-}
-
 func TestDisconnectedMemberIsNotCountedAsOnline(t *testing.T) {
 	t.Parallel()
-	for want, member := range map[string]members.Member{
-		"3 of 4 members online. 1 problem": justDisconnected(t, time.Now()),
-		"4 of 4 members online":            {Alive: true, Doubt: "has a wrong clock"},
+	for doubt, want := range map[string]string{
+		"has just disconnected": "3 of 4 members online",
+		"has a wrong clock":     "4 of 4 members online",
 	} {
 		f := healthy(t, 4, 1)
-		member.Address = f.network.Members[3].Address
-		f.network.Members[3] = member
-		if text := words(page(t, f, "/")); !strings.Contains(text, want) || !strings.Contains(text, member.Doubt) {
-			t.Errorf("got %q, want %q and %q in it", text, want, member.Doubt)
+		f.network.Members[3].Connected, f.network.Members[3].Doubt = false, doubt
+		if text := words(page(t, f, "/")); !strings.Contains(text, want) || !strings.Contains(text, doubt) {
+			t.Errorf("got %q, want %q and %q in it", text, want, doubt)
 		}
 	}
 }

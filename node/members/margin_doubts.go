@@ -34,8 +34,7 @@ func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
 	o := outlook{Members: m, found: found, rosters: rosters, soon: soon, ownRoster: m.ownView(soon, m.policy.At(soon))}
 	for i := range n.Members {
 		member := &n.Members[i]
-		d := o.doubtAboutMember(n, i)
-		member.Doubt, member.disconnected = d.text, d.disconnected
+		member.Doubt = o.doubtAboutMember(n, i)
 		if h := m.heard[member.Address]; h != nil && member.Alive && o.setupDifference(member.Address, h) != "" {
 			n.Mismatched++
 		}
@@ -45,52 +44,46 @@ func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
 	}
 }
 
-// doubt is a reason why a member may not take part in the coming rounds. The zero value means that there is none.
-type doubt struct {
-	text         string // for Member.Doubt
-	disconnected bool
-}
-
-var justDisconnected = doubt{text: "has just disconnected", disconnected: true}
+const justDisconnected = "has just disconnected"
 
 // JustDisconnected reports whether a connection to the member has closed since its last status heartbeat. The
 // member may still be Online, until that heartbeat expires.
-func (m *Member) JustDisconnected() bool { return m.disconnected }
+func (m *Member) JustDisconnected() bool { return m.Doubt == justDisconnected }
 
 // doubtAboutMember is doubtAbout for the current member i, whose connections are evidence too.
-func (o *outlook) doubtAboutMember(n *Network, i int) doubt {
+func (o *outlook) doubtAboutMember(n *Network, i int) string {
 	member := &n.Members[i]
 	if member.Address != o.self && !member.Connected && hasLostPeer(n, i) {
 		return justDisconnected
 	}
-	if d := o.doubtAbout(member.Address, n.Time.Time); d.text != "" {
-		return d
+	if doubt := o.doubtAbout(member.Address, n.Time.Time); doubt != "" {
+		return doubt
 	}
 	if o.dependsOnDuplicate(n, member) {
-		return doubt{text: "depends on a peer that is running twice"}
+		return "depends on a peer that is running twice"
 	}
-	return doubt{}
+	return ""
 }
 
-// doubtAbout returns the first piece of evidence that is missing for a current or future member. The member
+// doubtAbout returns the first piece of evidence that is missing for a current or future member, or "". The member
 // must be running exactly once, find itself able to sign, and have the same clock, roster and settings as this node.
-func (o *outlook) doubtAbout(a signing.Address, now time.Time) doubt {
+func (o *outlook) doubtAbout(a signing.Address, now time.Time) string {
 	h := o.lastHeartbeat(a)
 	switch {
 	case o.found.has(DuplicateKey, a):
-		return doubt{text: "is running twice"}
+		return "is running twice"
 	case o.found.has(WrongClock, a):
-		return doubt{text: "has a wrong clock"}
+		return "has a wrong clock"
 	case h == nil || !o.alive(now, h):
-		return doubt{text: "has sent no recent status heartbeat"}
+		return "has sent no recent status heartbeat"
 	case h.disconnected && !h.connectedSince.IsZero():
-		return doubt{text: "has only just reconnected"}
+		return "has only just reconnected"
 	case h.disconnected:
 		return justDisconnected
 	case h.Status.GetBlockedBy() != "":
-		return doubt{text: "hasn't passed its " + printable(h.Status.GetBlockedBy()) + " check"}
+		return "hasn't passed its " + printable(h.Status.GetBlockedBy()) + " check"
 	}
-	return doubt{text: o.setupDifference(a, h)}
+	return o.setupDifference(a, h)
 }
 
 // setupDifference describes a roster or setting that may keep a member from signing with this node, or returns "".
@@ -138,7 +131,7 @@ func (o *outlook) dependsOnDuplicate(n *Network, member *Member) bool {
 func (o *outlook) costOf(change *Change, n *Network) int {
 	dependable := func(addresses []signing.Address) (count int) {
 		for _, a := range addresses {
-			if o.doubtAbout(a, n.Time.Time).text == "" {
+			if o.doubtAbout(a, n.Time.Time) == "" {
 				count++
 			}
 		}
