@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/summary"
 	"github.com/gossip-price/gossip-price/node/members"
@@ -63,7 +64,11 @@ func summarize(ctx context.Context, attached Checker, r *request) (processSummar
 		return processSummary{}, err
 	}
 	series := AsSeriesNode(n)
-	return processSummary{summary.GossipNode, summary.Read(series).Summary(series.Pairs()[0])}, nil
+	var first price.Pair
+	if pairs := series.Pairs(); len(pairs) > 0 {
+		first = pairs[0]
+	}
+	return processSummary{summary.GossipNode, summary.Read(series).Summary(first)}, nil
 }
 
 // listMembers serves /v1/network. During startup it returns 404 rather than 503, because the status and

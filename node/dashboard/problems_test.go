@@ -284,6 +284,10 @@ func TestOfflineMemberIsAProblemBeforeItsCheckWarns(t *testing.T) {
 			func(f *fake) { f.checks[0] = warns("members_heard", "op4 is offline (last seen at 12:02:00Z)") },
 			"op4 is offline (last seen at 12:02:00Z)",
 		},
+		"only a connection closed": { // the member may be running, and reachable through others
+			func(f *fake) { f.network.Members[3].Alive, f.network.Members[3].Doubt = true, "has just disconnected" },
+			"op4 has just disconnected",
+		},
 		"open network":   {func(f *fake) { f.policy.Roster = nil }, ""},
 		"this node left": {func(f *fake) { f.network.Roster.Left = f.network.Time }, ""},
 		"outvoted":       {func(f *fake) { f.network.Roster.Outvoted = true }, ""},

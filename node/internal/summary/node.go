@@ -54,27 +54,46 @@ func (n *Node) Summary(selected price.Pair) Summary {
 
 // checksWithOfflineMembers returns the checks, with members_heard warning as soon as a member is offline.
 func (n *Node) checksWithOfflineMembers() []health.Check {
-	offline := n.describeOfflineMembers()
+	offline := n.offlineMembers()
 	if len(offline) == 0 || StateOf(n.Checks, checkname.MembersHeard) != health.OK {
 		return n.Checks
 	}
-	warning := health.New(string(checkname.MembersHeard), health.Warning, health.Named(offline, "; "))
+	warning := offlineWarning(offline, &n.Network)
 	others := slices.DeleteFunc(slices.Clone(n.Checks), func(c health.Check) bool { return c.Name == warning.Name })
 	return append(others, warning)
 }
 
-// describeOfflineMembers leaves out the members whose absence members_heard would never report.
-func (n *Node) describeOfflineMembers() (texts []string) {
+// offlineWarning doesn't claim that a member is down while its status heartbeat is recent. Only a connection has closed,
+// and the member may still be reachable through others.
+func offlineWarning(offline []*members.Member, network *members.Network) health.Check {
+	var texts []string
+	isAnyDown := false
+	for _, m := range offline {
+		state := m.Doubt
+		if !m.Online() {
+			state, isAnyDown = "is offline", true
+		}
+		texts = append(texts, network.Names.Label(m.Address)+" "+state)
+	}
+	warning := health.New(string(checkname.MembersHeard), health.Warning, health.Named(texts, "; "))
+	if !isAnyDown {
+		warning.Remedy = "Check again in a minute. If the member is running, its next status heartbeat clears this."
+	}
+	return warning
+}
+
+// offlineMembers leaves out the members whose absence members_heard would never report.
+func (n *Node) offlineMembers() (offline []*members.Member) {
 	network := &n.Network
 	if n.Policy.Open() || network.Roster.Outvoted || !network.Roster.Left.IsZero() {
 		return nil // they are free to leave, or this node's roster is not the network's
 	}
 	for i := range network.Members {
 		if m := &network.Members[i]; IsOffline(m) && !isIncompatible(network, m) {
-			texts = append(texts, network.Names.Label(m.Address)+" is offline")
+			offline = append(offline, m)
 		}
 	}
-	return texts
+	return offline
 }
 
 // IsOffline reports whether a member is shown as offline. Unlike Member.Online, it doesn't wait for the last status
