@@ -16,7 +16,7 @@
 // Set Parts.Observe to be told of each signed price. [New] and [Node.Run] run a node without the HTTP API.
 //
 // Without a [Source], the node queries the exchanges in its settings. Your own Source reports each price with the
-// time at which it was observed:
+// time at which it fetched it:
 //
 //	func (fundSource) Fetch(_ context.Context, pairs []price.Pair, found func(price.Quote)) error {
 //		value, err := price.Parse("102.75")

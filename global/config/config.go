@@ -1,7 +1,7 @@
 // Package config provides the settings for an embedded node, which [github.com/gossip-price/gossip-price/node.Serve] runs.
 //
 // [Load] reads the GP_ environment variables and the files that they name. [Parse] takes the same names from a map,
-// and reads no file:
+// and reads no file, not even a secret's:
 //
 //	cfg, err := config.Parse(map[string]string{"GP_PAIRS": "ETH-USD,BTC-USD", "GP_FETCHPRICEINTERVAL": "15s"})
 //

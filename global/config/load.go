@@ -211,9 +211,10 @@ func Validate(settings map[string]string) error {
 	return err
 }
 
-// Parse returns the defaults, overridden by the given GP_ settings. It reads neither the environment nor any file.
-// A node reads its roster file when it starts, but for a feeds file, call [Config.ReadFeeds]. The error has the same
-// form as Load's.
+// Parse returns the defaults, overridden by the given GP_ settings. Its error has the same form as Load's.
+//
+// It reads no GP_ variable and no file. Pass secrets themselves, because it ignores names such as GP_NETWORKKEY_FILE.
+// A node reads its roster file when it starts, but for a feeds file, call [Config.ReadFeeds].
 func Parse(settings map[string]string) (Config, error) {
 	var r raw
 	var p parser

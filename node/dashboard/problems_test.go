@@ -315,6 +315,9 @@ func TestOfflineMemberIsAProblemBeforeItsCheckWarns(t *testing.T) {
 		if got := words(between(between(html, `id="problems"`, "</section>"), "<h3>", "</h3>")); got != test.want {
 			t.Errorf("%s: got the problem %q, want %q", name, got, test.want)
 		}
+		if got, want := strings.Contains(html, "Check again in a minute"), offline.Alive; got != want {
+			t.Errorf("%s: the page advises to wait: %t, want %t", name, got, want)
+		}
 		if strings.Contains(between(html, `id="passing"`, "</details>"), "members_heard") {
 			t.Errorf("%s: members_heard is also listed as passed", name)
 		}

@@ -46,8 +46,8 @@ func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
 
 const justDisconnected = "has just disconnected"
 
-// JustDisconnected reports whether a connection to the member has closed since its last status heartbeat. The
-// member may still be Online, until that heartbeat expires.
+// JustDisconnected reports whether the member's Doubt is that a connection to it has just closed. The member may still
+// be Online, until its last status heartbeat expires.
 func (m *Member) JustDisconnected() bool { return m.Doubt == justDisconnected }
 
 // doubtAboutMember is doubtAbout for the current member i, whose connections are evidence too.

@@ -14,7 +14,7 @@ import (
 const implementationNotice = "This package is implementation, and its exported names are kept only for compatibility."
 
 // A package either teaches an application how to use it, or says that it is implementation. go doc doesn't show
-// examples, so a package comment repeats their code, and this test keeps the copy true.
+// examples, so a package comment repeats their code, and each of those lines must be in an example.
 func TestPackageCommentsSayWhomTheyAreFor(t *testing.T) {
 	t.Parallel()
 	list, err := os.ReadFile(exportedList)
