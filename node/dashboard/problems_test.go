@@ -272,7 +272,7 @@ func TestDisconnectedMemberIsNotCountedAsOnline(t *testing.T) {
 	}
 }
 
-// The members_heard check waits a minute, but the page shows the member as offline at once.
+// The members_heard check waits a minute, but the page shows the member as offline or disconnected at once.
 func TestOfflineMemberIsAProblemBeforeItsCheckWarns(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -315,7 +315,7 @@ func TestOfflineMemberIsAProblemBeforeItsCheckWarns(t *testing.T) {
 		if got := words(between(between(html, `id="problems"`, "</section>"), "<h3>", "</h3>")); got != test.want {
 			t.Errorf("%s: got the problem %q, want %q", name, got, test.want)
 		}
-		if got, want := strings.Contains(html, "Check again in a minute"), offline.Alive; got != want {
+		if got, want := strings.Contains(html, "check again in a minute"), f.checks[0].State == health.OK; got != want {
 			t.Errorf("%s: the page advises to wait: %t, want %t", name, got, want)
 		}
 		if strings.Contains(between(html, `id="passing"`, "</details>"), "members_heard") {

@@ -63,22 +63,19 @@ func (n *Node) checksWithOfflineMembers() []health.Check {
 	return append(others, warning)
 }
 
-// offlineWarning doesn't claim that a member is down while its status heartbeat is recent. Only a connection has closed,
-// and the member may still be reachable through others.
+// offlineWarning allows for members that are running. One may be reachable only through others, and look offline
+// because a connection has just closed, or because this node has just started.
 func offlineWarning(offline []*members.Member, network *members.Network) health.Check {
 	var texts []string
-	isAnyDown := false
 	for _, m := range offline {
 		state := m.Doubt
 		if !m.Online() {
-			state, isAnyDown = "is offline", true
+			state = "is offline"
 		}
 		texts = append(texts, network.Names.Label(m.Address)+" "+state)
 	}
 	warning := health.New(string(checkname.MembersHeard), health.Warning, health.Named(texts, "; "))
-	if !isAnyDown {
-		warning.Remedy = "Check again in a minute. If the member is running, its next status heartbeat clears this."
-	}
+	warning.Remedy = "If the member is stopped, start it. Otherwise check again in a minute: its next status heartbeat clears this."
 	return warning
 }
 
