@@ -19,6 +19,16 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
+func TestNodeWithoutPairsHasSummary(t *testing.T) {
+	t.Parallel()
+	node := newFake(t)
+	node.policy.Pairs = nil
+	_, get := serve(t, node)
+	if got := get("/v1/summary"); got.Code != http.StatusOK || !strings.Contains(got.Body.String(), `"process":"node"`) {
+		t.Errorf("got %d %s, want a node's summary", got.Code, got.Body)
+	}
+}
+
 func TestRoutesReturnExpectedStatusAndBody(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)

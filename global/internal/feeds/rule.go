@@ -9,7 +9,8 @@ import (
 // alias of it without changing the API, so RuleOrFirst converts that type where it enters.
 type Rule string
 
-// The price rules. A new one needs a case in ParseRule, in the rules package's vote, and in node's openSource.
+// The price rules. A new one needs a source.Rule constant, and a case in ParseRule, in the rules package's vote,
+// and in node's openSource.
 const (
 	First  Rule = "first"
 	Median Rule = "median"
