@@ -74,6 +74,9 @@ func TestRecordRelease(t *testing.T) { //nolint:paralleltest // it depends on ro
 				step("bookmarks", (*recorder).bookmarks)
 				step("gaps", (*recorder).gaps)
 			}
+			if release.since(eighthRelease) {
+				step("unsettled", (*recorder).unsettled)
+			}
 		})
 	}
 }
@@ -373,6 +376,9 @@ func (r *recorder) answers(p *cluster.Process) {
 	}
 	if r.release.candles {
 		paths["pairs.json"], paths["candles.json"] = "/v1/pairs", "/v1/candles?every=1m"
+	}
+	if r.release.since(eighthRelease) {
+		paths["summary.json"] = "/v1/summary"
 	}
 	for name, path := range paths {
 		body, ok := p.Get(path)

@@ -35,6 +35,7 @@ var releases = []release{
 	{commit: "fab73d3", decimals: "signed", datedRoster: true, candles: true},
 	{commit: "6837c82", decimals: "signed", datedRoster: true, candles: true},
 	{commit: "4e40a08", decimals: "signed", datedRoster: true, candles: true},
+	{commit: "79194bf", decimals: "signed", datedRoster: true, candles: true},
 }
 
 // forEachRelease runs a subtest for each release.
@@ -75,6 +76,9 @@ const fifthRelease = "fab73d3"
 
 // sixthRelease added the candles index, a mirror's bookmarks, and the gap file.
 const sixthRelease = "6837c82"
+
+// eighthRelease added the unsettled file and /v1/summary.
+const eighthRelease = "79194bf"
 
 // since reports whether r is the given release or a later one.
 func (r release) since(commit string) bool {
