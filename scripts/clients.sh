@@ -224,8 +224,10 @@ install_python_package() {
   commands=$(
     released_examples 4e40a08 'pip install' &&
       echo 'pip install -e ./docs/examples/python' &&
+      released_examples 79194bf 'pip install' &&
       local_block docs/guides/clients.md 'pip install'
   )
+  commands=$(tac <<<"$commands" | awk '!seen[$0]++' | tac) # a repeated command runs only in its last position
   while read -r -u 3 command; do check_pip "$command"; done 3<<<"$commands"
 }
 
@@ -240,6 +242,7 @@ check_python() {
   cd "$ROOT"
   check_script "$(local_block docs/guides/clients.md 'python3 deploy/')"
   check_script "$(released_examples 4e40a08 'python3 docs/')"
+  check_script "$(released_examples 79194bf 'python3 deploy/')"
   install_python_package
   cd "$tmp/price-demo"
   local_block docs/guides/clients.md 'from pathlib' >example.py
@@ -273,7 +276,9 @@ check_released_programs() {
   released_examples fab73d3 "${start[@]}" 'for await (const { roundTime' >released-fab73d3.mts
   released_examples 6837c82 "${start[@]}" 'const time' 'for await (const update' >released-6837c82.mts
   released_examples 4e40a08 "${start[@]}" 'const time' 'const tradeTime' >released-4e40a08.mts
-  released_examples 4e40a08 'from pathlib' 'from datetime' >released_4e40a08.py # endless, so only its types are checked
+  released_examples 79194bf "${start[@]}" 'const time' 'const tradeTime' >released-79194bf.mts
+  # This program is endless, so only its types are checked. Release 79194bf has the same one.
+  released_examples 4e40a08 'from pathlib' 'from datetime' >released_4e40a08.py
   released_examples fab73d3 'from pathlib' >released_fab73d3.py
   released_examples 6837c82 'from pathlib' 'from datetime' | sed '/update/d' >released_6837c82.py # without the first endless loop
   "$ROOT/deploy/typescript/node_modules/.bin/tsc" --strict --module nodenext --target es2022 released-*.mts
@@ -282,6 +287,7 @@ check_released_programs() {
   node released-program.mjs
   "$python" released_program.py
   timeout 120 node released-4e40a08.mjs
+  timeout 120 node released-79194bf.mjs
   first_lines 4 node released-fab73d3.mjs
   first_lines 3 "$python" released_fab73d3.py
   start_example node released-6837c82.mjs
