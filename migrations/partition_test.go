@@ -39,6 +39,7 @@ func TestPartitionedTableKeepsWorkingForNodes(t *testing.T) {
 		"during a dump":        partitionDuringDump,
 		"reused ID":            partitionReusedID,
 		"time series key":      timeSeriesKey,
+		"columns like aliases": partitionAliasColumns,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -132,6 +133,24 @@ func partitionReleasedTable(t *testing.T, owner, node string) {
 		t.Errorf("the rows are in %s, want two in prices_default, then prices_2025_01 and prices_2025_02", got)
 	}
 	setDecimals(t, owner, "signed")
+}
+
+// partitionAliasColumns runs each statement of migrate that reads rows, on a table with a column for each name in our SQL.
+func partitionAliasColumns(t *testing.T, owner, node string) {
+	createReleased(t, owner)
+	do(t, owner, storetest.AddAliasColumns(t)+"; ALTER TABLE prices DROP IF EXISTS spread, ENABLE ROW LEVEL SECURITY")
+	insertAs(t, owner, "a", 3)
+	migrateWithColumn(t, owner, spread)
+	partitionByMonth(t, owner, node)
+	do(t, owner, strings.Replace(newRow("'b'"), "now()", "'2025-05-05'", 1)) // goes to the default partition
+	runSchema(t, migrations.Options{DatabaseURL: owner, Partition: true, Decimals: "signed"}, withColumn(spread))
+	const placed = "SELECT string_agg(concat_ws(' ', id, price, trim_scale(spread), tableoid::regclass), ', ' ORDER BY id) FROM prices"
+	if got, want := queryValue(t, owner, placed), "a 1 2 "+monthName(0)+", b 1 0 prices_2025_05"; got != want {
+		t.Errorf("the rows are %s, want %s", got, want)
+	}
+	if got := storeRound(t, owner, node, time.Date(2024, 2, 1, 0, 0, 0, 0, time.UTC)); got != "prices_2024_02" {
+		t.Errorf("a node's row is in %s, want prices_2024_02", got)
+	}
 }
 
 func partitionUnderLiveWrites(t *testing.T, owner, node string) {

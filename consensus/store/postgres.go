@@ -62,6 +62,8 @@ func openPostgres(ctx context.Context, databaseURL string) (database, error) {
 //
 // Each pair and round costs one index probe. The window function keeps the planner from turning the subquery
 // into a join, which might scan the whole table. The two constant conditions let it skip partitions.
+//
+// The owner can add columns of any name. So wherever prices is in scope, a name from outside it must be qualified.
 const readSQL = `
 	(
 		SELECT %[1]s
@@ -71,9 +73,9 @@ const readSQL = `
 			string_to_array($5, E'\n')
 		) WITH ORDINALITY AS own (own_id, own_round, own_pair, own_place),
 		LATERAL (
-			SELECT %[2]s, row_number() OVER (ORDER BY id = own_id DESC, created_time, id) AS own_rank
+			SELECT %[2]s, row_number() OVER (ORDER BY id = own.own_id DESC, created_time, id) AS own_rank
 			FROM prices
-			WHERE network = $1 AND round_time = own_round AND pair = own_pair AND round_time BETWEEN $6 AND $7
+			WHERE network = $1 AND round_time = own.own_round AND pair = own.own_pair AND round_time BETWEEN $6 AND $7
 		) AS ranked
 		ORDER BY own_rank, own_place
 		LIMIT %[3]d

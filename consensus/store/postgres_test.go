@@ -29,6 +29,17 @@ func TestPostgresPassesConformanceSuite(t *testing.T) {
 	storetest.Run(t, func(t *testing.T) string { return migrated(t, server) }, run)
 }
 
+func TestOwnersColumnsDoNotCaptureNamesInPostgres(t *testing.T) {
+	t.Parallel()
+	server, addColumns := postgrestest.Start(t), storetest.AddAliasColumns(t)
+	storetest.Run(t, func(t *testing.T) string {
+		t.Helper()
+		address := migrated(t, server)
+		run(t, address, addColumns)
+		return address
+	}, run)
+}
+
 // These databases can't finish a 30-row statement within half a second.
 func TestWriterCatchesUpOnSlowPostgres(t *testing.T) {
 	t.Parallel()

@@ -207,7 +207,7 @@ func (p *prices) Check(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("check database: %w", err)
 	}
 	// An INSERT of zero rows needs the same columns and privileges as a real one.
-	text := fmt.Sprintf("INSERT INTO prices (%[1]s) SELECT %[1]s FROM prices WHERE false", columns.Written())
+	text := fmt.Sprintf("INSERT INTO prices (%[1]s) SELECT %[1]s FROM prices LIMIT 0", columns.Written())
 	if err := p.run(ctx, statement{text: text}, nil); err != nil {
 		return "", fmt.Errorf("check database: %w", err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -19,6 +20,36 @@ func TestSQLitePassesConformanceSuite(t *testing.T) {
 	storetest.Run(t, func(t *testing.T) string {
 		t.Helper()
 		return "sqlite:" + filepath.Join(t.TempDir(), "made", "on open?#%.db")
+	}, execSQLite)
+}
+
+// SQLite lets a column hide even rowid and true. Debian's sqlite3 can add a column named rowid, but our
+// version rejects that and the synonym oid, so the test edits the schema's text.
+func TestOwnersColumnsDoNotCaptureNamesInSQLite(t *testing.T) {
+	t.Parallel()
+	skip.UnlessSlow(t)
+	original := filepath.Join(t.TempDir(), "prices.db")
+	prices, err := store.Open(t.Context(), "sqlite:"+original)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = prices.Close()
+	addColumns := "BEGIN;"
+	for _, name := range storetest.AliasColumns(t) {
+		if !slices.Contains([]string{`"rowid"`, `"oid"`, `"true"`}, name) {
+			addColumns += "ALTER TABLE prices ADD " + name + " TEXT;"
+		}
+	}
+	execSQLite(t, "sqlite:"+original, addColumns+`ALTER TABLE prices ADD "true" TEXT;
+		ALTER TABLE prices ADD placeholder TEXT; COMMIT; PRAGMA writable_schema = ON;
+		UPDATE sqlite_schema SET sql = replace(sql, 'placeholder TEXT', 'rowid TEXT')`)
+	storetest.Run(t, func(t *testing.T) string {
+		t.Helper()
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, os.DirFS(filepath.Dir(original))); err != nil {
+			t.Fatal(err)
+		}
+		return "sqlite:" + filepath.Join(dir, "prices.db")
 	}, execSQLite)
 }
 

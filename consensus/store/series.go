@@ -228,7 +228,7 @@ func (s *Series) distinct(ctx context.Context, column, network string) ([]string
 	}
 	where, arguments := "network = $1", []any{network}
 	if column == "network" {
-		where, arguments = "true", nil
+		where, arguments = "1 = 1", nil // in SQLite, a column can be named true
 	}
 	text := fmt.Sprintf(`WITH RECURSIVE found (name) AS (
 			SELECT min(%[1]s) FROM prices WHERE %[2]s

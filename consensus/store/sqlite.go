@@ -221,7 +221,7 @@ func (r *sqliteReader) Close() error { return nil }
 type sqliteDialect struct{}
 
 // readStatement looks up each pair in its own round. CROSS JOIN fixes the join order, so each lookup is one
-// index probe.
+// index probe. It avoids rowid, which a column of the owner can hide.
 func (sqliteDialect) readStatement(own []consensus.Row, also []string, selected *columns.Set) statement {
 	ownIDs := map[string]map[price.Pair]string{} // the writer's own IDs, by round and pair
 	for i := range own {
@@ -231,8 +231,8 @@ func (sqliteDialect) readStatement(own []consensus.Row, also []string, selected 
 		}
 		ownIDs[round][own[i].Pair] = own[i].ID.String()
 	}
-	text := fmt.Sprintf(`SELECT %[1]s FROM prices WHERE rowid IN (
-			SELECT prices.rowid
+	text := fmt.Sprintf(`SELECT %[1]s FROM prices WHERE id IN (
+			SELECT prices.id
 			FROM json_each($2) AS rounds CROSS JOIN json_each(rounds.value) AS pairs CROSS JOIN prices
 			WHERE network = $1 AND round_time = rounds.key AND pair = pairs.key
 			ORDER BY row_number() OVER (

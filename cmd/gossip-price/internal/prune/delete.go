@@ -117,7 +117,8 @@ func (d *deletion) dropPartition(ctx context.Context, tx *sql.Tx, name string) (
 	var exported int
 	if d.export != nil {
 		fmt.Fprintln(d.progress, "exporting", name)
-		exported, err = d.exportRows(ctx, tx, fmt.Sprintf("SELECT (p::prices).* FROM %s p", name)) // in the table's column order
+		// The cast gives the table's column order. A bare p would mean the owner's column p, if there is one.
+		exported, err = d.exportRows(ctx, tx, fmt.Sprintf("SELECT (p.*::prices).* FROM %s p", name))
 		if err != nil {
 			return 0, err
 		}
