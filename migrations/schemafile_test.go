@@ -89,6 +89,8 @@ func TestUnreadableSchemaIsRejectedWithItsLine(t *testing.T) {
 		"identity":                    {inPrices: `column "a" {;type = text;};column "b" { # here;type = bigserial;}`},
 		"nullable…did you mean null?": {inPrices: `column "a" {;type = text;nullable = true # here;}`},
 		"did you mean null?":          {inPrices: `column "a" {;type = text;nul = true # here;}`},
+		`schema "mine"…search_path`:   {atEnd: `schema "mine" { # here;}`},
+		`schema "public"…one schema`:  {atEnd: `schema "public" { # here;}`},
 		`policy "a"…SQL`:              {atEnd: `policy "a" { # here;on = table.prices;}`},
 	} {
 		schema, line := e.apply(t)

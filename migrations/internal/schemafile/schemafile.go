@@ -41,6 +41,10 @@ func (f *File) read(text []byte) error {
 		return diagnostics
 	}
 	body, _ := parsed.Body.(*hclsyntax.Body)
+	if schemas := children(body, "schema"); len(schemas) > 1 {
+		return errors.New(at(schemas[1].TypeRange.Start.Line, header(schemas[1])+" is a second schema block, but migrate manages "+
+			"only one schema; remove the block, and choose the tables' schema with search_path=NAME in every database URL"))
+	}
 	if err := f.checkWords(body, topLevel); err != nil {
 		return err
 	}
