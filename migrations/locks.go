@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
 
 const (
@@ -23,8 +24,8 @@ const (
 	// lockRetry is the delay between attempts to take the advisory lock.
 	lockRetry = 100 * time.Millisecond
 
-	// briefWait limits one try for a table lock, because every query on the table queues behind it. Autovacuum yields
-	// after one second, and a node waits two for a read.
+	// briefWait limits one try for a table lock, because every query on the table queues behind it. By default, autovacuum
+	// yields after one second, and a node waits two for a read.
 	briefWait = 1500 * time.Millisecond
 	// tryPause lets that queue drain before the next try.
 	tryPause = 3500 * time.Millisecond
@@ -74,6 +75,39 @@ func retryOnLock(try func(wait time.Duration) error, pause func(), holders func(
 		err = try(briefWait)
 	}
 	return explainLockTimeout(err)
+}
+
+// autovacuumWait returns how long a statement must wait for a lock before autovacuum yields it.
+func autovacuumWait(ctx context.Context, tx *sql.Tx) (time.Duration, error) {
+	const margin = 500 * time.Millisecond
+	var milliseconds int64
+	err := tx.QueryRowContext(ctx, "SELECT setting::bigint FROM pg_settings WHERE name = 'deadlock_timeout'").Scan(&milliseconds)
+	if err != nil {
+		return 0, fmt.Errorf("read deadlock_timeout: %w", err)
+	}
+	return min(time.Duration(milliseconds)*time.Millisecond+margin, lockTimeout), nil
+}
+
+// displaceAutovacuum keeps autovacuum off the tables of schema.hcl until the transaction ends, on a server where it
+// doesn't yield to a brief wait. It waits long enough, but only for autovacuum's own kind of lock, which holds up neither
+// reads nor inserts. Call it before prepare, and only for a retry, so that a migration without work cancels no vacuum.
+func (m *migration) displaceAutovacuum(ctx context.Context, searchPath string) error {
+	const query = `SELECT format('LOCK TABLE %s IN SHARE UPDATE EXCLUSIVE MODE', oid::regclass) FROM pg_class
+		WHERE relname = ANY ($1) AND relnamespace = quote_ident(current_schema())::regnamespace
+			AND relkind IN ('r', 'p') AND pg_has_role(relowner, 'USAGE') ORDER BY relname`
+	if err := prepare(ctx, m.tx, searchPath, m.autovacuumWait, 0); err != nil {
+		return err
+	}
+	var tables []string
+	for _, table := range m.file.Schema.Tables {
+		tables = append(tables, table.Name)
+	}
+	locks, err := sqlrows.Strings(ctx, m.tx, query, tables)
+	if err != nil {
+		return fmt.Errorf("look up tables: %w", err)
+	}
+	unrecorded := migration{tx: m.tx, progress: m.progress}
+	return unrecorded.runAll(ctx, locks...)
 }
 
 // lockHolders identifies the transactions that have a lock on prices. If that fails, it returns one that never ends.

@@ -51,6 +51,49 @@ func TestNodesDoNotQueueBehindAWaitingMigration(t *testing.T) {
 	}
 }
 
+// Autovacuum yields only to a statement that has waited for deadlock_timeout. Here it is slowed down so much that it
+// would run for minutes. The owner is no superuser, so it can't lower that setting.
+func TestMigrationGetsPastAutovacuumWithoutBlockingNodes(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t, "-c", "deadlock_timeout=5s", "-c", "autovacuum=on", "-c", "autovacuum_naptime=1")
+	for name, added := range map[string]string{
+		"required change": spread,
+		"optional change": `index "mine" { columns = [column.pair] }`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			admin, node := server.NodeDatabase(t)
+			owner := ordinaryOwner(t, admin, node)
+			apply(t, owner)
+			do(t, owner, "ALTER TABLE prices SET (autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1)")
+			manyPrices(t, owner)
+			const vacuums = "SELECT count(*) FROM pg_locks WHERE relation = 'prices'::regclass AND mode = 'ShareUpdateExclusiveLock' " +
+				"AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND granted = "
+			done := make(chan error, 1)
+			awaitLock := func(granted string) {
+				for deadline := time.Now().Add(time.Minute); queryValue(t, admin, vacuums+granted) == "0"; {
+					if len(done) > 0 || time.Now().After(deadline) {
+						t.Fatalf("saw no lock with granted = %s", granted)
+					}
+					<-time.After(20 * time.Millisecond)
+				}
+			}
+			awaitLock("true")
+			go func() {
+				o := migrations.Options{DatabaseURL: owner, OnNote: func(text string) { t.Errorf("warned %q", text) }}
+				_, err := migrations.RunSchema(t.Context(), o, withColumn(added))
+				done <- err
+			}()
+			awaitLock("false")
+			do(t, admin, "SET lock_timeout = '2s'; "+newRow("'during'"))
+			if err := <-done; err != nil {
+				t.Fatal(err)
+			}
+			wantSettled(t, owner, withColumn(added))
+		})
+	}
+}
+
 func TestMigrationNeedsNoSessionLock(t *testing.T) {
 	t.Parallel()
 	admin := postgrestest.Start(t).Database(t)

@@ -111,7 +111,8 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	var notes []string // of the latest try
 	try := func(wait time.Duration) error {
 		notes = nil
-		m = &migration{progress: o.Progress, onNote: func(text string) { notes = append(notes, text) }}
+		isRetry := m != nil
+		m = &migration{progress: o.Progress, onNote: func(text string) { notes = append(notes, text) }, isRetry: isRetry}
 		return m.start(ctx, conn, o, nodes, searchPath, wait)
 	}
 	began := time.Now()
@@ -153,6 +154,14 @@ func (m *migration) start(
 			_ = m.tx.Rollback() // fails only if the transaction has already ended
 		}
 	}()
+	if m.autovacuumWait, err = autovacuumWait(ctx, m.tx); err != nil {
+		return err
+	}
+	if m.isRetry && m.autovacuumWait > wait {
+		if err := m.displaceAutovacuum(ctx, searchPath); err != nil {
+			return err
+		}
+	}
 	if err := prepare(ctx, m.tx, searchPath, wait, 0); err != nil { // rewriting a large table is slow
 		return err
 	}

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// stepLockTimeout limits an optional step's wait for a lock, because inserts may queue behind it. Autovacuum
-	// yields after a second.
+	// stepLockTimeout limits an optional step's wait for a lock, because inserts may queue behind it. By default,
+	// autovacuum yields after a second.
 	stepLockTimeout = 3 * time.Second
 	// stepTimeout limits each statement of an optional step to half the time that a node waits for an insert.
 	stepTimeout = 10 * time.Second
@@ -160,9 +160,9 @@ func (o *optional) stepOrWarn(ctx context.Context, what string, work func(contex
 }
 
 // step runs work in a transaction of its own, with short timeouts. Before the commit, it uses a savepoint instead.
-func (o *optional) step(ctx context.Context, work func(context.Context) error) (err error) {
-	before := len(o.ran)
+func (o *optional) step(ctx context.Context, work func(context.Context) error) error {
 	if !o.committed {
+		before := len(o.ran)
 		failure, err := o.attempt(ctx, func() error { return work(ctx) })
 		if failure != nil {
 			o.ran = o.ran[:before]
@@ -170,6 +170,16 @@ func (o *optional) step(ctx context.Context, work func(context.Context) error) (
 		}
 		return err
 	}
+	err := o.transact(ctx, work, false)
+	if isLockTimeout(err) && o.autovacuumWait > stepLockTimeout {
+		err = o.transact(ctx, work, true)
+	}
+	return err
+}
+
+// transact runs the work of a step in a new transaction.
+func (o *optional) transact(ctx context.Context, work func(context.Context) error, isRetry bool) (err error) {
+	before := len(o.ran)
 	if o.tx, err = begin(ctx, o.conn); err != nil {
 		return err
 	}
@@ -179,6 +189,11 @@ func (o *optional) step(ctx context.Context, work func(context.Context) error) (
 			o.ran = o.ran[:before]
 		}
 	}()
+	if isRetry {
+		if err := o.displaceAutovacuum(ctx, o.searchPath); err != nil {
+			return err
+		}
+	}
 	if err := prepare(ctx, o.tx, o.searchPath, stepLockTimeout, stepTimeout); err != nil {
 		return err
 	}
