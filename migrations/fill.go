@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
+	"ariga.io/atlas/sql/migrate"
 	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5"
 
@@ -14,54 +14,70 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
 
-// addFilled applies the changes that add a column with a fill to an existing table, and returns the rest.
-func (m *migration) addFilled(ctx context.Context, changes []schema.Change) (others []schema.Change, err error) {
+// addFilled applies the changes that add a column with a fill to an existing table, and returns the rest. It keeps the
+// order of an insert, so a fill can use a plain column from the same edit, and a generated column can use a fill.
+func (m *migration) addFilled(
+	ctx context.Context, driver migrate.Driver, changes []schema.Change,
+) (others []schema.Change, err error) {
 	for _, change := range changes {
 		table, exists := change.(*schema.ModifyTable)
 		if !exists {
 			others = append(others, change)
 			continue
 		}
-		var added []schemafile.Fill
-		var rest []schema.Change
-		for _, part := range table.Changes {
-			if add, is := part.(*schema.AddColumn); is && m.file.FillOf(add.C) != nil {
-				added = append(added, *m.file.FillOf(add.C))
-			} else {
-				rest = append(rest, part)
-			}
+		plain, filled, rest := m.splitByFill(table.Changes)
+		if len(filled) == 0 {
+			others = append(others, change)
+			continue
 		}
-		if err := m.fillTable(ctx, table.T, added); err != nil {
+		statements, err := render(ctx, driver, modify(table.T, plain...))
+		if err != nil {
 			return nil, err
 		}
-		if len(rest) > 0 {
-			others = append(others, &schema.ModifyTable{T: table.T, Changes: rest})
+		for _, column := range filled {
+			statements = append(statements, backfillSQL(m.file.FillOf(column))...)
 		}
+		if err := m.runAll(ctx, statements...); err != nil {
+			return nil, err
+		}
+		others = append(others, modify(table.T, rest...)...)
 	}
 	return others, nil
 }
 
-// fillTable adds columns to a table and backfills them in a single table rewrite. That needs disk space for a
-// second copy of the table, but little memory. An UPDATE would take three times as long, double the size of
-// the table, and fire the user's triggers.
-func (m *migration) fillTable(ctx context.Context, table *schema.Table, added []schemafile.Fill) error {
-	if len(added) == 0 {
-		return nil
+// splitByFill sorts the changes to a table into the new columns that precede the fills, the new columns with a fill, in
+// their order, and everything else.
+func (m *migration) splitByFill(changes []schema.Change) (plain []schema.Change, filled []*schema.Column, rest []schema.Change) {
+	for _, change := range changes {
+		switch add, is := change.(*schema.AddColumn); {
+		case !is || schemafile.Generated(add.C) != nil:
+			rest = append(rest, change)
+		case m.file.FillOf(add.C) != nil:
+			filled = append(filled, add.C)
+		default:
+			plain = append(plain, change)
+		}
 	}
-	name := pgx.Identifier{table.Schema.Name, table.Name}.Sanitize()
-	var columns, values []string
-	for _, f := range added {
-		column := pgx.Identifier{f.Column.Name}.Sanitize()
-		columns = append(columns, fmt.Sprintf("ADD COLUMN %s %s", column, f.Type))
-		values = append(values, fmt.Sprintf("ALTER COLUMN %s TYPE %s USING (%s), ALTER COLUMN %[1]s SET NOT NULL",
-			column, f.Type, f.Expression))
-	}
-	return m.runAll(ctx,
-		"ALTER TABLE "+name+" "+strings.Join(columns, ", "), "ALTER TABLE "+name+" "+strings.Join(values, ", "))
+	slices.SortFunc(filled, schemafile.FillOrder)
+	return plain, filled, rest
 }
 
+// backfillSQL returns the statements that add a column, and fill it in a table rewrite. That needs disk space for a
+// second copy of the table, but little memory. An UPDATE would take three times as long, double the size of the table,
+// and fire the user's triggers. Fills can't share a rewrite, because its expressions all see the row as it was before.
+func backfillSQL(f *schemafile.Fill) []string {
+	table, column := pgx.Identifier{f.Table.Schema.Name, f.Table.Name}.Sanitize(), pgx.Identifier{f.Column.Name}.Sanitize()
+	return []string{
+		fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s %s", table, column, f.Type),
+		fmt.Sprintf("ALTER TABLE %s ALTER COLUMN %s TYPE %s USING (%s), ALTER COLUMN %[2]s SET NOT NULL",
+			table, column, f.Type, f.Expression),
+	}
+}
+
+const fillInfix = "_fill_"
+
 // fillTrigger returns the name of a fill's trigger and of its function.
-func fillTrigger(f *schemafile.Fill) string { return f.Table.Name + "_fill_" + f.Column.Name }
+func fillTrigger(f *schemafile.Fill) string { return f.Table.Name + fillInfix + f.Column.Name }
 
 // fillSQL returns the statements that fill a column in new rows.
 func fillSQL(f *schemafile.Fill) (createFunction, createTrigger string) {
@@ -69,24 +85,35 @@ func fillSQL(f *schemafile.Fill) (createFunction, createTrigger string) {
 	function := pgx.Identifier{f.Table.Schema.Name, fillTrigger(f)}.Sanitize()
 	column := pgx.Identifier{f.Column.Name}.Sanitize()
 	// Expressions in schema.hcl refer to columns without the "NEW." prefix, so the function evaluates them in
-	// a SELECT over the new row.
+	// a SELECT over the new row. A column wins over a variable with the same name, such as found.
 	createFunction = fmt.Sprintf("CREATE OR REPLACE FUNCTION %s() RETURNS trigger LANGUAGE plpgsql AS $fill$\n"+
-		"BEGIN\n  SELECT (%s) INTO NEW.%s FROM (SELECT NEW.*) AS new_row;\n  RETURN NEW;\nEND $fill$",
+		"#variable_conflict use_column\nBEGIN\n  SELECT (%s) INTO NEW.%s FROM (SELECT NEW.*) AS new_row;\n  RETURN NEW;\nEND $fill$",
 		function, f.Expression, column)
 	createTrigger = fmt.Sprintf("CREATE TRIGGER %s BEFORE INSERT ON %s FOR EACH ROW WHEN (NEW.%s IS NULL) "+
 		"EXECUTE FUNCTION %s()", pgx.Identifier{fillTrigger(f)}.Sanitize(), table, column, function)
 	return createFunction, createTrigger
 }
 
-// fillExpression finds the expression in the body of a trigger function that fillInserts created.
-var fillExpression = regexp.MustCompile(`(?s)SELECT \((.*)\) INTO NEW\.`)
+// These find the expression and the quoted column in the body of a trigger function that fillInserts created.
+var (
+	fillExpression = regexp.MustCompile(`(?s)SELECT \((.*)\) INTO NEW\.`)
+	fillTarget     = regexp.MustCompile(` INTO NEW\.(".*") FROM \(SELECT NEW\.\*\) AS new_row;`)
+)
 
 // fillInserts creates the triggers that fill columns in rows inserted by older nodes. It warns about an existing
 // trigger with another expression.
 func (m *migration) fillInserts(ctx context.Context, schemaName string) error {
 	const query = `SELECT prosrc FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
 		WHERE tgrelid = $1::regclass AND tgname = $2`
-	for _, f := range m.file.Fills {
+	fills := slices.Clone(m.file.Fills)
+	for _, table := range m.file.Schema.Tables {
+		kept, err := m.dropRenamedFills(ctx, table)
+		if err != nil {
+			return err
+		}
+		fills = append(fills, kept...)
+	}
+	for _, f := range fills {
 		if slices.Contains(m.awaitType, f.Column) { // the advice creates the trigger
 			continue
 		}
@@ -115,4 +142,34 @@ func (m *migration) fillInserts(ctx context.Context, schemaName string) error {
 		}
 	}
 	return nil
+}
+
+// dropRenamedFills drops the triggers of the columns that the owner has renamed, so that fillInserts creates them anew.
+// A trigger's WHEN clause follows the column, but its function still assigns to the old name, which makes every insert
+// fail. It returns the fills of the renamed columns that have none in schema.hcl, because those still need a value.
+func (m *migration) dropRenamedFills(ctx context.Context, table *schema.Table) (kept []schemafile.Fill, err error) {
+	const query = `SELECT tgname, prosrc, attname FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid AND proname = tgname
+		JOIN pg_depend ON (classid, objid, refobjid) = (pg_trigger.tableoid, pg_trigger.oid, tgrelid)
+		JOIN pg_attribute ON (attrelid, attnum) = (refobjid, refobjsubid)
+		WHERE tgrelid = $1::regclass AND starts_with(tgname, $2) ORDER BY 1`
+	type trigger struct{ name, body, column string }
+	fields := func(t *trigger) []any { return []any{&t.name, &t.body, &t.column} }
+	name := pgx.Identifier{table.Schema.Name, table.Name}.Sanitize()
+	triggers, err := sqlrows.Collect(ctx, m.tx, fields, query, name, table.Name+fillInfix)
+	if err != nil {
+		return nil, fmt.Errorf("look up the triggers of table %s: %w", table.Name, err)
+	}
+	for _, t := range triggers {
+		expression, target := fillExpression.FindStringSubmatch(t.body), fillTarget.FindStringSubmatch(t.body)
+		if expression == nil || target == nil || target[1] == (pgx.Identifier{t.column}).Sanitize() {
+			continue
+		}
+		if err := m.run(ctx, "DROP TRIGGER "+pgx.Identifier{t.name}.Sanitize()+" ON "+name); err != nil {
+			return nil, err
+		}
+		if column, _ := table.Column(t.column); m.file.FillOf(column) == nil {
+			kept = append(kept, schemafile.Fill{Table: table, Column: schema.NewColumn(t.column), Expression: expression[1]})
+		}
+	}
+	return kept, nil
 }

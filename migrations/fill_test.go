@@ -35,6 +35,8 @@ func TestNewNotNullColumnIsBackfilled(t *testing.T) {
 		"generated":             fillGenerated,
 		"user objects":          fillWithUserObjects,
 		"interrupted":           fillInterrupted,
+		"uses new columns":      fillFromNewColumns,
+		"names of variables":    fillFromVariableNames,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -247,6 +249,38 @@ func fillWithUserObjects(t *testing.T, address string) {
 	}
 }
 
+// fillFromNewColumns adds a fill together with the columns that it uses, which come later in the file.
+func fillFromNewColumns(t *testing.T, address string) {
+	apply(t, address)
+	insertAs(t, address, "a", 3)
+	schema, _ := edit{inPrices: `column "weighted" {;type = numeric;fill = sql("greatest(spread * x, 1)");};` + spreadColumn +
+		`;column "x" {;type = int;default = 10;};column "twice" {;type = numeric;as = "weighted * 2";}`}.apply(t)
+	runSchema(t, migrations.Options{DatabaseURL: address}, schema)
+	insertAs(t, address, "b", 4)
+	if got := queryValue(t, address, "SELECT string_agg(weighted || '/' || twice, ' ' ORDER BY id) FROM prices"); got != "20/40 30/60" {
+		t.Errorf("weighted/twice = %s, want 20/40 30/60", got)
+	}
+	wantSettled(t, address, schema)
+}
+
+// fillFromVariableNames uses columns that are named like the variables and aliases in a trigger function.
+func fillFromVariableNames(t *testing.T, address string) {
+	apply(t, address)
+	insertAs(t, address, "a", 3)
+	names := []string{"found", "new", "old", "new_row", "tg_op", "tg_name", "prices", "prices_fill_spread"}
+	var blocks string
+	for _, name := range names {
+		blocks += `column "` + name + `" {;type = int;default = 1;};`
+	}
+	schema, _ := fillAfter(blocks, "spread", "highest + "+strings.Join(names, " + ")).apply(t)
+	runSchema(t, migrations.Options{DatabaseURL: address}, schema)
+	insertAs(t, address, "b", 4)
+	if got := spreads(t, address); got != "a=11 b=12" {
+		t.Errorf("spreads = %s, want a=11 b=12", got)
+	}
+	wantSettled(t, address, schema)
+}
+
 // fillInterrupted cancels the migration during the table rewrite.
 func fillInterrupted(t *testing.T, address string) {
 	createReleased(t, address)
@@ -258,6 +292,44 @@ func fillInterrupted(t *testing.T, address string) {
 		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
 	}
 	migrateWithColumn(t, address, spread)
+}
+
+// The owner renames the column spread with SQL. Its trigger still assigns to the old name.
+func TestRenamedColumnKeepsItsFill(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	renamed := strings.Replace(spread, "spread", "width", 1)
+	for name, c := range map[string]struct{ setup, columns string }{
+		"renamed in the file too": {columns: renamed},
+		"removed from the file":   {},
+		"the file is unchanged":   {columns: spread},
+		"the old name is reused":  {columns: strings.Replace(spread, "highest - lowest", "100", 1) + renamed},
+		"an earlier version added a second trigger": {columns: renamed, setup: `
+			CREATE FUNCTION prices_fill_width() RETURNS trigger LANGUAGE plpgsql AS
+				'BEGIN SELECT (highest - lowest) INTO NEW."width" FROM (SELECT NEW.*) AS new_row; RETURN NEW; END';
+			CREATE TRIGGER prices_fill_width BEFORE INSERT ON prices FOR EACH ROW WHEN (NEW.width IS NULL)
+				EXECUTE FUNCTION prices_fill_width()`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := migrations.Options{DatabaseURL: server.Database(t), Partition: true}
+			runSchema(t, o, withColumn(spread))
+			insertAs(t, o.DatabaseURL, "a", 3)
+			do(t, o.DatabaseURL, `ALTER TABLE prices RENAME spread TO width;
+				CREATE FUNCTION mine() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+				CREATE TRIGGER prices_fill_mine BEFORE INSERT ON prices FOR EACH ROW WHEN (NEW.width IS NULL)
+					EXECUTE FUNCTION mine();`+c.setup)
+			if _, warnings := runSchema(t, o, withColumn(c.columns)); len(warnings) > 0 {
+				t.Errorf("warned %q, want nothing", warnings)
+			}
+			insertAs(t, o.DatabaseURL, "b", 4)
+			if got := queryValue(t, o.DatabaseURL, "SELECT string_agg(width::text, ' ' ORDER BY id) FROM prices"); got != "2 3" {
+				t.Errorf("width = %s, want 2 3", got)
+			}
+			do(t, o.DatabaseURL, "DROP TRIGGER prices_fill_mine ON prices") // fails if migrate dropped the owner's trigger
+			wantSettled(t, o.DatabaseURL, withColumn(c.columns))
+		})
+	}
 }
 
 // The node doesn't know the new column, and its role isn't allowed to execute functions.

@@ -20,6 +20,13 @@ func newColumn(attributes string) edit {
 	return edit{inPrices: `column "mine" { # here;` + attributes + ";}"}
 }
 
+const spreadColumn = `column "spread" {;type = numeric;fill = sql("highest - lowest");}`
+
+// fillAfter adds some blocks, and then a numeric column with a fill.
+func fillAfter(blocks, name, expression string) edit {
+	return edit{inPrices: blocks + `;column "` + name + `" { # here;type = numeric;fill = sql("` + expression + `");}`}
+}
+
 func newCheck(expression string) edit {
 	return edit{inPrices: `check "mine" { # here;expr = "` + expression + `";}`}
 }
@@ -62,8 +69,9 @@ func harmfulAdditions() []harmfulEdit {
 		{newColumn(`type = date;default = sql("'today'")`), `sql("now()")`},
 		{newColumn(`type = sql("txet");null = true`), "txet"},
 		{newCheck("piar <> ''"), "piar"},
-		{newCheck("price < 0"), "every row"},
-		{newCheck("length(id) = 64"), "every row"},
+		{fillAfter(spreadColumn, "bps", "spread / price"), "spread…sorts after"},
+		{fillAfter(spreadColumn, "bps", "coalesce(NEW.spread, 0)"), "spread…sorts after"},
+		{fillAfter(`column "gap" {;type = numeric;as = "highest - lowest";}`, "gap_bps", "coalesce(gap, 0)"), "generated column gap"},
 		{newUnique("column.pair"), "lost…column.id"},
 		{newUnique("column.created_time"), "lost…column.id"},
 		{edit{inPrices: `index "mine" { # here;unique = true;on {;expr = "date_trunc('hour', round_time AT TIME ZONE 'UTC')";};}`}, "lost"},
@@ -152,7 +160,10 @@ func TestHarmThatIsAlreadyAppliedOnlyWarns(t *testing.T) {
 		"ALTER TABLE prices ALTER price TYPE numeric(38, 18)":              retype("price", "numeric", "numeric(20, 2)"),
 		"ALTER TABLE prices ADD mine timestamptz NOT NULL DEFAULT 'now()'": newColumn(`type = timestamptz;default = "now()"`),
 		"ALTER TABLE prices ADD CONSTRAINT mine UNIQUE (pair)":             newUnique("column.pair"),
-		"ALTER TABLE prices ADD CONSTRAINT mine CHECK (price < 0)":         newCheck("price < 0"),
+		`ALTER TABLE prices ADD spread numeric NOT NULL, ADD bps numeric NOT NULL;
+			CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN SELECT (spread) INTO NEW.bps; END';
+			CREATE TRIGGER prices_fill_bps BEFORE INSERT ON prices FOR EACH ROW EXECUTE FUNCTION f()`: fillAfter(
+			spreadColumn, "bps", "spread"),
 		`ALTER TABLE prices ADD mine numeric NOT NULL;
 			CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN SELECT (lowst) INTO NEW.mine; END';
 			CREATE TRIGGER prices_fill_mine BEFORE INSERT ON prices FOR EACH ROW EXECUTE FUNCTION f()`: newColumn(
@@ -174,32 +185,36 @@ func TestWorkableEditIsApplied(t *testing.T) {
 	server := postgrestest.Start(t)
 	row := storetest.NewNetwork(t, "n", 3, 3).Certify(t, 1_763_800_200, 1).Row("n", "ETH-USD")
 	for e, cautions := range map[edit]int{
-		retype("price", "numeric", "numeric(38, 18)"):                               0,
-		retype("id", "text", "char(66)"):                                            0,
-		retype("pair", "text", `sql("text COLLATE \"C\"")`):                         0,
-		retype("observers", "integer", "smallint"):                                  0,
-		retype("lastsigned_time", "timestamptz(3)", "timestamptz(0)"):               0,
-		createdTime(`default = sql("clock_timestamp()")`):                           0,
-		newColumn(`type = numeric;fill = sql("NEW.highest - new_row.lowest")`):      0,
-		newColumn(`type = int;fill = sql("price * 100")`):                           0,
-		newColumn(`type = bigint;fill = sql("(SELECT count(*) FROM price_store)")`): 1,
-		newColumn(`type = bigint;identity {;generated = ALWAYS;}`):                  0,
-		newColumn(`type = text;default = "now"`):                                    0,
-		newUnique("column.network, column.pair, column.round_time"):                 0,
-		newKey("column.id, column.round_time"):                                      0,
-		retype("pair", "text", "varchar(10)"):                                       1,
-		newColumn(`type = text;default = "gen_random_uuid()"`):                      1,
-		newColumn(`type = int;fill = sql("CASE pair WHEN 'ETH-USD' THEN 1 END")`):   1,
-		newColumn(`type = numeric(3, 2);fill = sql("price")`):                       1,
-		newColumn(`type = varchar(8);fill = sql("network")`):                        1,
-		newColumn(`type = smallint;identity {;generated = ALWAYS;}`):                1,
-		retype("network", "text", "varchar(10)"):                                    1,
-		newCheck("round_time < '2026-01-01'"):                                       1,
-		newCheck("strpos(sign_data::text, first_signer) > 0"):                       0,
-		newCheck("pair = 'ETH-USD'"):                                                1,
-		newCheck("price < 10000"):                                                   1,
-		newCheck("price < 2"):                                                       1,
-		newUnique("column.round_time"):                                              1,
+		retype("price", "numeric", "numeric(38, 18)"):                                                0,
+		retype("id", "text", "char(66)"):                                                             0,
+		retype("pair", "text", `sql("text COLLATE \"C\"")`):                                          0,
+		retype("observers", "integer", "smallint"):                                                   0,
+		retype("lastsigned_time", "timestamptz(3)", "timestamptz(0)"):                                0,
+		createdTime(`default = sql("clock_timestamp()")`):                                            0,
+		newColumn(`type = numeric;fill = sql("NEW.highest - new_row.lowest")`):                       0,
+		newColumn(`type = int;fill = sql("price * 100")`):                                            0,
+		newColumn(`type = bigint;fill = sql("(SELECT count(*) FROM price_store)")`):                  1,
+		newColumn(`type = bigint;identity {;generated = ALWAYS;}`):                                   0,
+		newColumn(`type = text;default = "now"`):                                                     0,
+		newUnique("column.network, column.pair, column.round_time"):                                  0,
+		newKey("column.id, column.round_time"):                                                       0,
+		retype("pair", "text", "varchar(10)"):                                                        1,
+		newColumn(`type = text;default = "gen_random_uuid()"`):                                       1,
+		newColumn(`type = int;fill = sql("CASE pair WHEN 'ETH-USD' THEN 1 END")`):                    1,
+		newColumn(`type = numeric(3, 2);fill = sql("price")`):                                        1,
+		newColumn(`type = varchar(8);fill = sql("network")`):                                         1,
+		newColumn(`type = smallint;identity {;generated = ALWAYS;}`):                                 1,
+		retype("network", "text", "varchar(10)"):                                                     1,
+		newCheck("round_time < '2026-01-01'"):                                                        1,
+		newCheck("strpos(sign_data::text, first_signer) > 0"):                                        0,
+		newCheck("pair = 'ETH-USD'"):                                                                 1,
+		newCheck("price < 10000"):                                                                    1,
+		newCheck("price BETWEEN 0.9 AND 1.1 AND lowest > 0.99"):                                      1,
+		newCheck("sqrt(2 - price) > 0"):                                                              1,
+		newColumn(`type = numeric;fill = sql("coalesce(mine, price)")`):                              0,
+		fillAfter(`column "year" {;type = int;fill = sql("1");}`, "age", "extract(year FROM now())"): 0,
+		newCheck("price < 2"):                                                                        1,
+		newUnique("column.round_time"):                                                               1,
 	} {
 		o := migrations.Options{DatabaseURL: server.Database(t)}
 		schema, line := e.apply(t)
@@ -215,6 +230,37 @@ func TestWorkableEditIsApplied(t *testing.T) {
 		if err := errors.Join(err, prices.Close()); err != nil || len(done.New) != 1 {
 			t.Errorf("%+v: Insert = %+v, %v; want 1 new row", e, done, err)
 		}
+	}
+}
+
+// The samples can't judge a check, but the stored rows can.
+func TestImpossibleCheckWarnsUnlessARowViolatesIt(t *testing.T) {
+	t.Parallel()
+	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
+	apply(t, o.DatabaseURL)
+	insert(t, o.DatabaseURL)
+	schema, line := newCheck("price < 0").apply(t)
+	var said string
+	o.OnNote = func(text string) { said += text }
+	if _, err := migrations.RunSchema(t.Context(), o, schema); err == nil || !strings.Contains(said, line) {
+		t.Errorf("with a stored row: got %v and the warning %q, want an error and a warning with %s", err, said, line)
+	}
+	do(t, o.DatabaseURL, "DELETE FROM prices")
+	if _, warnings := runSchema(t, o, schema); len(warnings) != 1 || !message.Mentions(warnings[0], line+"…rejects") {
+		t.Errorf("without rows: warned %q, want one warning with %s", warnings, line)
+	}
+}
+
+// The samples don't have the column weight, so they can't confirm that the fill uses spread.
+func TestFillThatMayUseALaterFillWarns(t *testing.T) {
+	t.Parallel()
+	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
+	schema, _ := edit{inPrices: spreadColumn}.apply(t)
+	runSchema(t, o, schema)
+	do(t, o.DatabaseURL, "ALTER TABLE prices ADD weight int DEFAULT 1")
+	schema, line := fillAfter(spreadColumn, "bps", "weight * spread").apply(t)
+	if _, warnings := runSchema(t, o, schema); len(warnings) != 1 || !message.Mentions(warnings[0], line+"…spread…sorts after") {
+		t.Errorf("warned %q, want one warning with %s and the fix", warnings, line)
 	}
 }
 

@@ -62,7 +62,7 @@ func (m *migration) migrateSchema(ctx context.Context) error {
 		return err
 	}
 	m.addsColumns = slices.ContainsFunc(changes, addsColumn)
-	changes, err = m.addFilled(ctx, changes)
+	changes, err = m.addFilled(ctx, driver, changes)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@
 #   fill    = sql("highest - lowest")    computed from the row's other columns, never null
 #
 # With fill, `migrate` adds the column, backfills existing rows, and creates a trigger that fills the rows
-# inserted by older nodes.
+# inserted by older nodes. A fill can use another one only if its own column's name sorts after the other's.
 #
 # These blocks and attributes are supported, in Atlas's HCL syntax. Refer to a type of your own as sql("NAME").
 #

@@ -57,11 +57,13 @@ func (r *review) columns(ctx context.Context) {
 			r.defaultValue(ctx, all, c)
 		}
 	}
-	byTrigger := func(a, b column) int { return strings.Compare(a.Name, b.Name) } // triggers fire in the order of their names
+	byTrigger := func(a, b column) int { return schemafile.FillOrder(a.Column, b.Column) }
 	for _, c := range slices.SortedFunc(slices.Values(all), byTrigger) {
 		if fill := r.file.FillOf(c.Column); fill != nil {
 			inTrigger := "SELECT " + group(fill.Expression) + " FROM (SELECT new.*) new_row"
-			r.compute(ctx, all, c, formula{"fill", fill.Expression, inTrigger, "new"})
+			f := formula{"fill", fill.Expression, inTrigger, "new"}
+			r.fillOrder(ctx, all, c, f)
+			r.compute(ctx, all, c, f)
 		}
 	}
 	for _, c := range all {
@@ -227,7 +229,7 @@ func (r *review) compute(ctx context.Context, all []column, c column, f formula)
 // createdTime checks the column by which readers follow the table.
 func (r *review) createdTime(ctx context.Context) {
 	const isNow = "(created_time BETWEEN now() - interval '1 minute' AND clock_timestamp() + interval '1 minute') IS TRUE"
-	if r.ask(ctx, "SELECT bool_and("+isNow+") FROM "+r.stored(ordinary), isNow).no {
+	if r.ask(ctx, "SELECT bool_and("+isNow+") FROM "+r.stored(ordinary), "created_time").no {
 		c, _ := r.file.Prices.Column("created_time")
 		r.harm(c, `must be the time of the insert, because readers follow the table by it; write default = sql("now()")`)
 	}

@@ -2,7 +2,6 @@ package review
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,21 +11,16 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 )
 
-// checks looks for constraints that reject the nodes' rows. To reject some rows is their purpose, so only one that
-// accepts no row of any network is harmful.
+// checks looks for constraints that reject the nodes' rows. That is their purpose, and the samples can't tell whether
+// they accept the network's own rows, so only invalid SQL is harmful. Postgres tries a new check on the stored rows.
 func (r *review) checks(ctx context.Context) {
 	for _, check := range r.file.Prices.Checks() {
-		accepts := func(aggregate, samples string) answer {
-			query := fmt.Sprintf("SELECT %s(%s IS NOT FALSE) FROM %s", aggregate, group(check.Expr), r.stored(samples))
-			return r.ask(ctx, query, check.Expr)
-		}
-		switch a := accepts("bool_and", ordinary); {
+		query := "SELECT bool_and(" + group(check.Expr) + " IS NOT FALSE) FROM " + r.stored(ordinary)
+		switch a := r.ask(ctx, query, check.Expr); {
 		case a.mistake != nil:
-			r.fails(check, a.certain, "has an expr that", a.mistake.Message)
-		case !a.no:
-		case !r.isSpecific(check.Expr) && accepts("bool_or", ordinary).no && accepts("bool_or", varied).no:
-			r.harm(check, "rejects every row that nodes write; correct its expr, or remove it")
-		default:
+			isInvalidSQL := strings.HasPrefix(a.mistake.Code, "42")
+			r.fails(check, a.certain && isInvalidSQL, "has an expr that", a.mistake.Message)
+		case a.no:
 			r.caution(check, "rejects some rows that nodes can write, and those prices will be missing; "+
 				"make sure that it accepts all of your network's rows")
 		}

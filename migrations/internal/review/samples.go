@@ -14,12 +14,6 @@ const (
 		(4, 'gossip-price', 'BTC-USD', 97000.5, 12, 4, '10 minutes')
 	) rounds (n, network, pair, price, spread, members, minute)`
 
-	// varied covers the prices and sizes of different networks.
-	varied = `SELECT row_number() OVER (), 'n', 'ETH-USD', price, trim_scale(trunc(price / 1000, 6) * apart), members,
-		date_trunc('minute', now())
-	FROM generate_series(-32, 32) step, trim_scale(round(10 ^ (step / 4.0), 8)) price, generate_series(0, 1) apart,
-		unnest('{1, 4, 7, 31}'::int[]) members`
-
 	// largest has the longest names and the highest price that nodes accept.
 	largest = `SELECT 1, repeat('n', 32), repeat('A', 12) || '-' || repeat('B', 12), 99999999999999999999.999999999999999999, 0, 31,
 		date_trunc('minute', now())`

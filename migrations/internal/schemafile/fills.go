@@ -81,6 +81,10 @@ func (f *File) FillOf(column *schema.Column) *Fill {
 	return &f.Fills[i]
 }
 
+// FillOrder compares columns by when their fills run. Each fill is a trigger named after its column, and Postgres fires
+// triggers in the order of their names. The review and the backfill follow that order, so that all rows agree.
+func FillOrder(a, b *schema.Column) int { return strings.Compare(a.Name, b.Name) }
+
 // AllNodesCanInsert reports whether nodes of every version can insert rows into a table with this column.
 func AllNodesCanInsert(column *schema.Column) bool {
 	return column.Type.Null || column.Default != nil ||
