@@ -17,7 +17,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
-	"github.com/gossip-price/gossip-price/migrations"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/postgrestest"
@@ -113,7 +112,10 @@ func TestMoveRecipeKeepsEveryRow(t *testing.T) {
 	n := startLoneNode(t, "ETH-USD,BTC-USD")
 	n.awaitRows(6, "")
 
-	migrateDatabase(t, migrations.Options{DatabaseURL: owner, NodeURL: role})
+	n.run(strings.NewReplacer(
+		"postgres://acme_node:NODE_PASSWORD@db.example/gossip_price", "'"+role+"'",
+		"postgres://postgres:OWNER_PASSWORD@db.example/gossip_price", "'"+owner+"'",
+	).Replace(guideBlock(t, "docs/guides/mirror.md", "export GP_DATABASEURL=postgres://acme_node")))
 	n.Stop()
 	n.run("rm /var/lib/gossip-price/" + cluster.Network + ".db*")
 	<-time.After(2 * time.Second) // a round, because without its journal the node would sign the last one again

@@ -143,7 +143,7 @@ mirrors() {
   follow docs/guides/mirror.md 'gossip-price mirror --from http' >/tmp/output
   expect ' [1-9][0-9]* stored, 0 already present, 0 invalid'
   createdb mirror
-  (follow docs/guides/mirror.md 'export GP_DATABASEURL=') >/tmp/output
+  (follow docs/guides/mirror.md 'export GP_DATABASEURL=postgres://acme_mirror') >/tmp/output
   PGDATABASE=mirror has_rows "$(grep -c ETH-USD month.csv)" || die "the export was not loaded: $(cat /tmp/output)"
 
   follow_in_background docs/guides/mirror.md 'gossip-price mirror --follow' >/tmp/mirror.log 2>&1
