@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Tests the Compose cluster end to end with the commands in README.md and docs/guides/compose.md: rows appear
 # and verify, the nodes can't modify them, and prices survive a node failure and a restore. Meanwhile,
-# test/docs/services.sh runs relays and mirrors. With FULL=true, it then replaces a member of a network created by
-# `org new`, without a restart, while test/docs/consortium.sh founds and changes a network of independent parties.
+# test/docs/services.sh runs relays and mirrors, and test/docs/generated.sh follows the guide in the directories that
+# releases generated. With FULL=true, it then replaces a member of a network created by `org new`, without a restart,
+# while test/docs/consortium.sh founds and changes a network of independent parties.
 # usage: [OFFLINE=1] [FULL=true] scripts/compose-e2e.sh
 #
 # It uses recorded prices. Without an image registry, or with OFFLINE=1, scripts/offline-images.sh builds the
@@ -24,6 +25,7 @@ engine=  # PID of the Docker daemon, if this script started it
 started= # set once there may be containers to remove
 workdir= # a copy of the project, with its own .env
 services=   # PID of test/docs/services.sh
+generated=  # PID of test/docs/generated.sh
 consortium= # PID of test/docs/consortium.sh
 backed_up=  # rows that the backup contains
 stored=     # IDs of the rows that existed before the last restore
@@ -72,6 +74,9 @@ base_images() {
   done
 }
 
+# postgres_image prints the substitute for the Postgres image, if there is one.
+postgres_image() { echo "${POSTGRES_IMAGE:-$(sed -n 's/^POSTGRES_IMAGE=//p' .env)}"; }
+
 # verify_rows checks every stored row in a container without a network, a database or settings.
 verify_rows() {
   follow docs/guides/prices.md 'docker-compose exec -T node1 gossip-price config' >&2
@@ -103,16 +108,22 @@ back_up() {
   follow docs/guides/compose.md 'docker-compose exec -T db pg_dump' >&2
 }
 
+# follow_restore is like follow, for the blocks that need count_prices: follow_restore FILE TEXT
+follow_restore() {
+  { block docs/guides/compose.md 'count_prices()' && block "$1" "$2"; } | sed "s/PROJECT/$COMPOSE_PROJECT_NAME/" >restore.sh
+  bash -e restore.sh </dev/null >&2
+}
+
 # restore loads the backup, without waiting for the nodes to insert the later rows: restore new-volume|in-place
 restore() {
   wait_for "$ROWS_WAIT" "there are rows since the backup" rows_reach $(($(wc -l <<<"$backed_up") + 1))
   stored=$(sql 'SELECT id FROM prices')
   if [ "$1" = new-volume ]; then
-    block docs/guides/compose.md 'docker-compose down' | sed "s/PROJECT/$COMPOSE_PROJECT_NAME/" | bash -e >&2
+    follow_restore docs/guides/compose.md 'count_prices prices.dump && docker-compose down'
   else
     sql 'DELETE FROM prices' >&2
   fi
-  follow docs/guides/compose.md 'docker-compose stop' >&2
+  follow_restore docs/guides/compose.md 'count_prices prices.dump && docker-compose stop'
   includes "$(all_rows)" "$backed_up" || die "the $1 restore did not load the backup's rows"
 }
 
@@ -121,6 +132,14 @@ refilled() { includes "$(sql 'SELECT id FROM prices')" "$stored"; }
 check_restored() {
   wait_for "$ROWS_WAIT" "the rows since the backup are back" refilled
   follow docs/guides/compose.md signers= | tail -n 1 | grep -F ' 0 failed' >&2
+}
+
+# check_audit expects a gap, because the cluster is less than a day old.
+check_audit() {
+  local audit
+  audit=$(follow docs/guides/compose.md 'setting()') || true
+  grep -F ' 0 failed' <<<"$audit" >&2 || die "the audit did not verify the rows: $audit"
+  grep 'GAP *ETH-USD' <<<"$audit" >&2 || die "the audit did not report the time before the cluster started: $audit"
 }
 
 # check_node_role checks that the nodes' database role can only insert and read rows.
@@ -241,7 +260,7 @@ use_binary() {
 check_other_deployments() {
   docker-compose down -v >&2
   check_postgres18_layout
-  POSTGRES_IMAGE=${POSTGRES_IMAGE:-$(sed -n 's/^POSTGRES_IMAGE=//p' .env)} test/docs/consortium.sh & # both mostly wait
+  POSTGRES_IMAGE=$(postgres_image) test/docs/consortium.sh & # both mostly wait
   consortium=$!
   change_members
   wait "$consortium"
@@ -250,7 +269,7 @@ check_other_deployments() {
 clean_up() {
   local status=$? script
   trap - EXIT
-  for script in $services $consortium; do wait "$script" 2>/dev/null || true; done # they need Docker to clean up
+  for script in $services $generated $consortium; do wait "$script" 2>/dev/null || true; done # they need Docker to clean up
   if [ -n "$started" ]; then
     [ "$status" = 0 ] || docker-compose logs --no-color --tail=40 >&2 || true
     docker-compose down -v --remove-orphans --timeout 10 >/dev/null 2>&1 || say "docker-compose down failed"
@@ -291,7 +310,7 @@ main() {
   wait_for "$ROWS_WAIT" "there are rows" rows_reach 3
   follow README.md 'docker-compose exec db psql' | grep ETH-USD >&2
   follow README.md 'docker-compose exec node1' | grep 'node4 ' >&2
-  follow docs/guides/compose.md "docker-compose exec db psql -U postgres -P" | grep -i 'Merkle proof' >&2
+  follow docs/guides/compose.md "docker-compose exec db psql -U postgres -d" | grep -i 'Merkle proof' >&2
   back_up
   check_failed_upgrade
   follow docs/guides/compose.md 'docker-compose build' >&2
@@ -300,6 +319,8 @@ main() {
   use_binary
   test/docs/services.sh & # after the last build, which may replace the image
   services=$!
+  POSTGRES_IMAGE=$(postgres_image) test/docs/generated.sh &
+  generated=$!
   check_node_role
   check_limits
   check_feeds
@@ -310,6 +331,7 @@ main() {
   [ "$(sql 'SELECT min(scale(price)) FROM prices')" = 18 ] || die "the prices don't have 18 decimals"
   wait_for "$ROWS_WAIT" "new rows appear after an upgrade" rows_reach 3 "WHERE round_time > '$since'"
   check_restored
+  check_audit
   docker-compose kill node4 >&2
   since=$(sql 'SELECT now()')
   wait_for "$ROWS_WAIT" "new rows appear without node4" rows_reach 3 "WHERE round_time > '$since'"
@@ -329,6 +351,7 @@ main() {
   done
   wait "$services" || die "test/docs/services.sh failed; see its messages above"
   if [ "${FULL:-}" = true ]; then check_other_deployments; fi
+  wait "$generated" || die "test/docs/generated.sh failed; see its messages above"
   say "passed in $SECONDS s"
 }
 

@@ -23,9 +23,10 @@ func blocksNotRunByScripts() map[string]string {
 		"nginx -t":                           "needs systemd as PID 1; test/public starts nginx directly",
 		"gossip-price prices --url https://": "needs a public host; test/public runs it through nginx",
 
-		"  column \"spread\"":                "TestGuideExampleIsAccepted reads it",
-		"CREATE FUNCTION notify_price":       "TestNotifyRecipeAnnouncesEachRowOnce runs it",
-		"gossip-price mirror --from sqlite:": "TestMoveRecipeKeepsEveryRow runs it",
+		"  column \"spread\"":                                                    "TestGuideExampleIsAccepted reads it",
+		"CREATE FUNCTION notify_price":                                           "TestNotifyRecipeAnnouncesEachRowOnce runs it",
+		"export GP_DATABASEURL=postgres://acme_node":                             "TestMoveRecipeKeepsEveryRow runs it",
+		"gossip-price mirror --from sqlite:":                                     "TestMoveRecipeKeepsEveryRow runs it",
 		"curl -fsS 'http://127.0.0.1:9000/v1/prices/latest?pair=BTC-USD&at=now'": "TestRetireRecipeKeepsHistory runs it",
 
 		"gossip-price org new acme --members members.txt --preset": "consortium.sh runs it with a feeds file",
@@ -41,7 +42,7 @@ func TestEveryCodeBlockIsRunByATest(t *testing.T) {
 	run := regexp.MustCompile(`(?m)^[^#\n]*(?:follow|block).* (\S+\.md) ("[^"]+"|'[^']+'|\S+)`)
 	var calls [][]string
 	for _, script := range []string{
-		"test/docs/follow.sh", "test/docs/consortium.sh", "test/docs/services.sh",
+		"test/docs/follow.sh", "test/docs/consortium.sh", "test/docs/services.sh", "test/docs/generated.sh",
 		"scripts/clients.sh", "scripts/compose-e2e.sh", "scripts/kubernetes.sh",
 	} {
 		calls = append(calls, run.FindAllStringSubmatch(read(t, script), -1)...)

@@ -56,3 +56,24 @@ func TestComposePsqlCanSaveItsHistory(t *testing.T) {
 		wantLines(t, database, `PSQL_HISTORY: /tmp/\w+`, `tmpfs: \[.*, /tmp\]`)
 	}
 }
+
+// Directories from 6837c82 and earlier don't set PGDATABASE, so a client there opens the empty database postgres.
+func TestComposeGuideNamesTheDatabase(t *testing.T) {
+	t.Parallel()
+	client := regexp.MustCompile(`db (?:psql|pg_dump|pg_restore) -U postgres.*`)
+	for _, command := range client.FindAllString(read(t, "docs/guides/compose.md"), -1) {
+		if !strings.Contains(command, " -d ") && !strings.Contains(command, "ALTER ROLE") {
+			t.Errorf("%s: want it to name a database with -d", command)
+		}
+	}
+}
+
+// On a new volume, migrate fails if schema.hcl uses a type or a function that only the backup has.
+func TestComposeRestoreLoadsTheBackupBeforeMigrating(t *testing.T) {
+	t.Parallel()
+	_, section, _ := strings.Cut(read(t, "docs/guides/compose.md"), "### Restore a backup")
+	before, _, found := strings.Cut(strings.Join(blocks(section), ""), "pg_restore -U")
+	if migrates := regexp.MustCompile(`\bmigrate *(&&|\n)|up -d *(&&|\n)`); !found || migrates.MatchString(before) {
+		t.Errorf("want pg_restore to come before any migration, got:\n%s", before)
+	}
+}
