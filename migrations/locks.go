@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
 
 const (
@@ -56,6 +56,19 @@ func begin(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
 		"try again later")
 }
 
+// beginWith is like begin, and then runs the SQL from displaceAutovacuum, if there is any.
+func beginWith(ctx context.Context, conn *sql.Conn, displace string) (*sql.Tx, error) {
+	tx, err := begin(ctx, conn)
+	if err != nil || displace == "" {
+		return tx, err
+	}
+	if _, err := tx.ExecContext(ctx, displace); err != nil {
+		_ = tx.Rollback() // fails only if the transaction has already ended
+		return nil, fmt.Errorf("wait for autovacuum: %w", err)
+	}
+	return tx, nil
+}
+
 // retryOnLock repeats a transaction until it gets its locks, for up to lockTimeout. Each try waits briefly.
 //
 // If queries always overlap, the table is never free. So once every session that was in the way has finished, the last
@@ -77,37 +90,32 @@ func retryOnLock(try func(wait time.Duration) error, pause func(), holders func(
 	return explainLockTimeout(err)
 }
 
-// autovacuumWait returns how long a statement must wait for a lock before autovacuum yields it.
-func autovacuumWait(ctx context.Context, tx *sql.Tx) (time.Duration, error) {
+// displaceAutovacuum returns the SQL that makes autovacuum leave the given tables until the transaction ends. It returns
+// "" if autovacuum isn't at work on them, if it would yield to a brief wait anyway, or if the server hides its sessions.
+//
+// Autovacuum yields only to a statement that has waited for deadlock_timeout, which a server may have raised. The SQL
+// waits that long, or for atLeast, but only for autovacuum's own kind of lock, which holds up neither reads nor inserts.
+// Use it only for a retry, so that a migration without work cancels no vacuum.
+func displaceAutovacuum(ctx context.Context, conn *sql.Conn, tables []*schema.Table, atLeast time.Duration) string {
 	const margin = 500 * time.Millisecond
+	// Autovacuum's sessions have no user. Locking a table also locks its partitions.
+	const query = `SELECT string_agg(DISTINCT format('%s.%I', relnamespace::regnamespace, relname), ', '),
+			(SELECT setting::bigint FROM pg_settings WHERE name = 'deadlock_timeout')
+		FROM pg_locks JOIN pg_stat_activity USING (pid) JOIN pg_class ON oid = coalesce(pg_partition_root(relation), relation)
+		WHERE usesysid IS NULL AND datname = current_database() AND relname = ANY ($1) AND pg_has_role(relowner, 'USAGE')`
+	var names []string
+	for _, table := range tables {
+		names = append(names, table.Name)
+	}
+	var vacuumed sql.NullString
 	var milliseconds int64
-	err := tx.QueryRowContext(ctx, "SELECT setting::bigint FROM pg_settings WHERE name = 'deadlock_timeout'").Scan(&milliseconds)
-	if err != nil {
-		return 0, fmt.Errorf("read deadlock_timeout: %w", err)
+	err := conn.QueryRowContext(ctx, query, names).Scan(&vacuumed, &milliseconds)
+	wait := time.Duration(milliseconds)*time.Millisecond + margin
+	if err != nil || !vacuumed.Valid || wait <= briefWait {
+		return ""
 	}
-	return min(time.Duration(milliseconds)*time.Millisecond+margin, lockTimeout), nil
-}
-
-// displaceAutovacuum keeps autovacuum off the tables of schema.hcl until the transaction ends, on a server where it
-// doesn't yield to a brief wait. It waits long enough, but only for autovacuum's own kind of lock, which holds up neither
-// reads nor inserts. Call it before prepare, and only for a retry, so that a migration without work cancels no vacuum.
-func (m *migration) displaceAutovacuum(ctx context.Context, searchPath string) error {
-	const query = `SELECT format('LOCK TABLE %s IN SHARE UPDATE EXCLUSIVE MODE', oid::regclass) FROM pg_class
-		WHERE relname = ANY ($1) AND relnamespace = quote_ident(current_schema())::regnamespace
-			AND relkind IN ('r', 'p') AND pg_has_role(relowner, 'USAGE') ORDER BY relname`
-	if err := prepare(ctx, m.tx, searchPath, m.autovacuumWait, 0); err != nil {
-		return err
-	}
-	var tables []string
-	for _, table := range m.file.Schema.Tables {
-		tables = append(tables, table.Name)
-	}
-	locks, err := sqlrows.Strings(ctx, m.tx, query, tables)
-	if err != nil {
-		return fmt.Errorf("look up tables: %w", err)
-	}
-	unrecorded := migration{tx: m.tx, progress: m.progress}
-	return unrecorded.runAll(ctx, locks...)
+	return fmt.Sprintf("SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = %d; LOCK TABLE %s IN SHARE UPDATE EXCLUSIVE MODE",
+		min(max(wait, atLeast), lockTimeout).Milliseconds(), vacuumed.String)
 }
 
 // lockHolders identifies the transactions that have a lock on prices. If that fails, it returns one that never ends.

@@ -56,18 +56,26 @@ func TestNodesDoNotQueueBehindAWaitingMigration(t *testing.T) {
 func TestMigrationGetsPastAutovacuumWithoutBlockingNodes(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t, "-c", "deadlock_timeout=5s", "-c", "autovacuum=on", "-c", "autovacuum_naptime=1")
-	for name, added := range map[string]string{
-		"required change": spread,
-		"optional change": `index "mine" { columns = [column.pair] }`,
+	for name, c := range map[string]struct {
+		added       string
+		partitioned bool
+	}{
+		"required change": {added: spread},
+		"optional change": {added: `index "mine" { columns = [column.pair] }`},
+		"partition":       {added: spread, partitioned: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			admin, node := server.NodeDatabase(t)
 			owner := ordinaryOwner(t, admin, node)
-			apply(t, owner)
-			do(t, owner, "ALTER TABLE prices SET (autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1)")
+			runSchema(t, migrations.Options{DatabaseURL: owner, Partition: c.partitioned}, migrations.Schema())
+			table := "prices"
+			if c.partitioned {
+				table = monthName(0)
+			}
+			do(t, owner, "ALTER TABLE "+table+" SET (autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1)")
 			manyPrices(t, owner)
-			const vacuums = "SELECT count(*) FROM pg_locks WHERE relation = 'prices'::regclass AND mode = 'ShareUpdateExclusiveLock' " +
+			vacuums := "SELECT count(*) FROM pg_locks WHERE relation = '" + table + "'::regclass AND mode = 'ShareUpdateExclusiveLock' " +
 				"AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND granted = "
 			done := make(chan error, 1)
 			awaitLock := func(granted string) {
@@ -81,7 +89,7 @@ func TestMigrationGetsPastAutovacuumWithoutBlockingNodes(t *testing.T) {
 			awaitLock("true")
 			go func() {
 				o := migrations.Options{DatabaseURL: owner, OnNote: func(text string) { t.Errorf("warned %q", text) }}
-				_, err := migrations.RunSchema(t.Context(), o, withColumn(added))
+				_, err := migrations.RunSchema(t.Context(), o, withColumn(c.added))
 				done <- err
 			}()
 			awaitLock("false")
@@ -89,7 +97,7 @@ func TestMigrationGetsPastAutovacuumWithoutBlockingNodes(t *testing.T) {
 			if err := <-done; err != nil {
 				t.Fatal(err)
 			}
-			wantSettled(t, owner, withColumn(added))
+			wantSettled(t, owner, withColumn(c.added))
 		})
 	}
 }

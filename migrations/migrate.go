@@ -110,10 +110,13 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	var m *migration
 	var notes []string // of the latest try
 	try := func(wait time.Duration) error {
+		var displace string
+		if isRetry := m != nil; isRetry {
+			displace = displaceAutovacuum(ctx, conn, m.file.Schema.Tables, wait)
+		}
 		notes = nil
-		isRetry := m != nil
-		m = &migration{progress: o.Progress, onNote: func(text string) { notes = append(notes, text) }, isRetry: isRetry}
-		return m.start(ctx, conn, o, nodes, searchPath, wait)
+		m = &migration{progress: o.Progress, onNote: func(text string) { notes = append(notes, text) }}
+		return m.start(ctx, conn, o, nodes, searchPath, displace, wait)
 	}
 	began := time.Now()
 	pause := func() {
@@ -138,15 +141,15 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 }
 
 // start begins the migration's transaction and makes the required changes, waiting for each lock no longer than wait.
-// The transaction stays open unless that fails.
+// The transaction stays open unless that fails. displace is empty, or comes from displaceAutovacuum.
 func (m *migration) start(
-	ctx context.Context, conn *sql.Conn, o Options, nodes grants.Role, searchPath string, wait time.Duration,
+	ctx context.Context, conn *sql.Conn, o Options, nodes grants.Role, searchPath, displace string, wait time.Duration,
 ) (err error) {
 	if m.file, err = readSchema(o.schema); err != nil { // each try needs a new copy, because the comparison changes it
 		return err
 	}
 	digits := digitsExpression(m.file.Prices) // read first, because migrateSchema may remove the constraint
-	if m.tx, err = begin(ctx, conn); err != nil {
+	if m.tx, err = beginWith(ctx, conn, displace); err != nil {
 		return err
 	}
 	defer func() {
@@ -154,14 +157,6 @@ func (m *migration) start(
 			_ = m.tx.Rollback() // fails only if the transaction has already ended
 		}
 	}()
-	if m.autovacuumWait, err = autovacuumWait(ctx, m.tx); err != nil {
-		return err
-	}
-	if m.isRetry && m.autovacuumWait > wait {
-		if err := m.displaceAutovacuum(ctx, searchPath); err != nil {
-			return err
-		}
-	}
 	if err := prepare(ctx, m.tx, searchPath, wait, 0); err != nil { // rewriting a large table is slow
 		return err
 	}

@@ -25,9 +25,6 @@ type migration struct {
 	onNote   func(text string)
 	ran      []string
 
-	isRetry        bool          // an earlier try didn't get a lock
-	autovacuumWait time.Duration // how long autovacuum takes to yield a lock
-
 	indexes       []index          // those that migrateSchema left to addIndexes
 	comments      []comment        // those that migrateSchema left to addComments
 	awaitType     []*schema.Column // their fill needs the type that the owner was advised to give them

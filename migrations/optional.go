@@ -170,17 +170,20 @@ func (o *optional) step(ctx context.Context, work func(context.Context) error) e
 		}
 		return err
 	}
-	err := o.transact(ctx, work, false)
-	if isLockTimeout(err) && o.autovacuumWait > stepLockTimeout {
-		err = o.transact(ctx, work, true)
+	err := o.transact(ctx, "", work)
+	if !isLockTimeout(err) {
+		return err
+	}
+	if displace := displaceAutovacuum(ctx, o.conn, o.file.Schema.Tables, stepLockTimeout); displace != "" {
+		return o.transact(ctx, displace, work)
 	}
 	return err
 }
 
-// transact runs the work of a step in a new transaction.
-func (o *optional) transact(ctx context.Context, work func(context.Context) error, isRetry bool) (err error) {
+// transact runs the work of a step in a new transaction. displace is empty, or comes from displaceAutovacuum.
+func (o *optional) transact(ctx context.Context, displace string, work func(context.Context) error) (err error) {
 	before := len(o.ran)
-	if o.tx, err = begin(ctx, o.conn); err != nil {
+	if o.tx, err = beginWith(ctx, o.conn, displace); err != nil {
 		return err
 	}
 	defer func() {
@@ -189,11 +192,6 @@ func (o *optional) transact(ctx context.Context, work func(context.Context) erro
 			o.ran = o.ran[:before]
 		}
 	}()
-	if isRetry {
-		if err := o.displaceAutovacuum(ctx, o.searchPath); err != nil {
-			return err
-		}
-	}
 	if err := prepare(ctx, o.tx, o.searchPath, stepLockTimeout, stepTimeout); err != nil {
 		return err
 	}
