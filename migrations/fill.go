@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"ariga.io/atlas/sql/migrate"
 	"ariga.io/atlas/sql/schema"
@@ -58,7 +59,7 @@ func (m *migration) splitByFill(changes []schema.Change) (plain []schema.Change,
 			plain = append(plain, change)
 		}
 	}
-	slices.SortFunc(filled, schemafile.FillOrder)
+	slices.SortFunc(filled, func(a, b *schema.Column) int { return schemafile.FillOrder(a.Name, b.Name) })
 	return plain, filled, rest
 }
 
@@ -74,10 +75,8 @@ func backfillSQL(f *schemafile.Fill) []string {
 	}
 }
 
-const fillInfix = "_fill_"
-
 // fillTrigger returns the name of a fill's trigger and of its function.
-func fillTrigger(f *schemafile.Fill) string { return f.Table.Name + fillInfix + f.Column.Name }
+func fillTrigger(f *schemafile.Fill) string { return schemafile.FillPrefix(f.Table) + f.Column.Name }
 
 // fillSQL returns the statements that fill a column in new rows.
 func fillSQL(f *schemafile.Fill) (createFunction, createTrigger string) {
@@ -105,15 +104,12 @@ var (
 func (m *migration) fillInserts(ctx context.Context, schemaName string) error {
 	const query = `SELECT prosrc FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
 		WHERE tgrelid = $1::regclass AND tgname = $2`
-	fills := slices.Clone(m.file.Fills)
 	for _, table := range m.file.Schema.Tables {
-		kept, err := m.dropRenamedFills(ctx, table)
-		if err != nil {
+		if err := m.dropRenamedFills(ctx, table); err != nil {
 			return err
 		}
-		fills = append(fills, kept...)
 	}
-	for _, f := range fills {
+	for _, f := range m.file.Fills {
 		if slices.Contains(m.awaitType, f.Column) { // the advice creates the trigger
 			continue
 		}
@@ -145,31 +141,43 @@ func (m *migration) fillInserts(ctx context.Context, schemaName string) error {
 }
 
 // dropRenamedFills drops the triggers of the columns that the owner has renamed, so that fillInserts creates them anew.
-// A trigger's WHEN clause follows the column, but its function still assigns to the old name, which makes every insert
-// fail. It returns the fills of the renamed columns that have none in schema.hcl, because those still need a value.
-func (m *migration) dropRenamedFills(ctx context.Context, table *schema.Table) (kept []schemafile.Fill, err error) {
+// A trigger's WHEN clause follows the column, but its function still assigns to the old name, which makes inserts fail.
+func (m *migration) dropRenamedFills(ctx context.Context, table *schema.Table) error {
 	const query = `SELECT tgname, prosrc, attname FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid AND proname = tgname
 		JOIN pg_depend ON (classid, objid, refobjid) = (pg_trigger.tableoid, pg_trigger.oid, tgrelid)
 		JOIN pg_attribute ON (attrelid, attnum) = (refobjid, refobjsubid)
-		WHERE tgrelid = $1::regclass AND starts_with(tgname, $2) ORDER BY 1`
+		WHERE tgrelid = $1::regclass AND tgenabled <> 'D' ORDER BY 1`
+	if len(m.file.Fills) == 0 { // a hardened server may hide the triggers
+		return nil
+	}
 	type trigger struct{ name, body, column string }
 	fields := func(t *trigger) []any { return []any{&t.name, &t.body, &t.column} }
-	name := pgx.Identifier{table.Schema.Name, table.Name}.Sanitize()
-	triggers, err := sqlrows.Collect(ctx, m.tx, fields, query, name, table.Name+fillInfix)
+	quoted := pgx.Identifier{table.Schema.Name, table.Name}.Sanitize()
+	triggers, err := sqlrows.Collect(ctx, m.tx, fields, query, quoted)
 	if err != nil {
-		return nil, fmt.Errorf("look up the triggers of table %s: %w", table.Name, err)
+		return fmt.Errorf("look up the triggers of table %s: %w", table.Name, err)
 	}
 	for _, t := range triggers {
-		expression, target := fillExpression.FindStringSubmatch(t.body), fillTarget.FindStringSubmatch(t.body)
-		if expression == nil || target == nil || target[1] == (pgx.Identifier{t.column}).Sanitize() {
+		oldName, isFill := strings.CutPrefix(t.name, schemafile.FillPrefix(table))
+		target := fillTarget.FindStringSubmatch(t.body)
+		if !isFill || target == nil || target[1] == (pgx.Identifier{t.column}).Sanitize() {
 			continue
 		}
-		if err := m.run(ctx, "DROP TRIGGER "+pgx.Identifier{t.name}.Sanitize()+" ON "+name); err != nil {
-			return nil, err
+		column, _ := table.Column(t.column)
+		oldColumn, isAddedAgain := table.Column(oldName)
+		switch {
+		case m.file.FillOf(column) != nil:
+			err = m.run(ctx, "DROP TRIGGER "+pgx.Identifier{t.name}.Sanitize()+" ON "+quoted)
+		case isAddedAgain:
+			err = fmt.Errorf("%s is named %s in the database; nothing was changed, so rename it in schema.hcl too, "+
+				"rebuild, and run migrate again", m.file.Describe(oldColumn), t.column)
+		default:
+			m.warn("column %s of table %s was renamed to %s, so its trigger %s can make inserts fail; "+
+				"give %[3]s its fill in schema.hcl, or drop the trigger", oldName, table.Name, t.column, t.name)
 		}
-		if column, _ := table.Column(t.column); m.file.FillOf(column) == nil {
-			kept = append(kept, schemafile.Fill{Table: table, Column: schema.NewColumn(t.column), Expression: expression[1]})
+		if err != nil {
+			return err
 		}
 	}
-	return kept, nil
+	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/migrations"
+	"github.com/gossip-price/gossip-price/test/message"
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
@@ -301,8 +302,6 @@ func TestRenamedColumnKeepsItsFill(t *testing.T) {
 	renamed := strings.Replace(spread, "spread", "width", 1)
 	for name, c := range map[string]struct{ setup, columns string }{
 		"renamed in the file too": {columns: renamed},
-		"removed from the file":   {},
-		"the file is unchanged":   {columns: spread},
 		"the old name is reused":  {columns: strings.Replace(spread, "highest - lowest", "100", 1) + renamed},
 		"an earlier version added a second trigger": {columns: renamed, setup: `
 			CREATE FUNCTION prices_fill_width() RETURNS trigger LANGUAGE plpgsql AS
@@ -330,6 +329,23 @@ func TestRenamedColumnKeepsItsFill(t *testing.T) {
 			wantSettled(t, o.DatabaseURL, withColumn(c.columns))
 		})
 	}
+}
+
+func TestColumnRenamedOnlyInTheDatabaseIsReported(t *testing.T) {
+	t.Parallel()
+	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
+	other := strings.Replace(spread, "spread", "other", 1)
+	runSchema(t, o, withColumn(spread+other))
+	do(t, o.DatabaseURL, "ALTER TABLE prices RENAME spread TO width")
+	_, err := migrations.RunSchema(t.Context(), o, withColumn(spread+other))
+	if !message.Mentions(fmt.Sprint(err), "line…spread…width…rename it") {
+		t.Errorf("with the old name in the file: got %v, want an error with the line and the fix", err)
+	}
+	if _, warnings := runSchema(t, o, withColumn(other)); len(warnings) != 1 || !message.Mentions(warnings[0], "spread…width…fill") {
+		t.Errorf("with neither name in the file: warned %q, want one warning with both names and the fix", warnings)
+	}
+	do(t, o.DatabaseURL, "ALTER TABLE prices DISABLE TRIGGER prices_fill_spread")
+	wantSettled(t, o.DatabaseURL, withColumn(other))
 }
 
 // The node doesn't know the new column, and its role isn't allowed to execute functions.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ariga.io/atlas/sql/schema"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/review"
 )
@@ -56,6 +57,22 @@ func (m *migration) admitOptional(object any) (harm error) {
 		return true
 	})
 	return harm
+}
+
+// explainViolation names the check of schema.hcl that a stored row violates. Other errors are returned unchanged.
+func (m *migration) explainViolation(err error) error {
+	const checkViolation = "23514"
+	failure, is := errors.AsType[*pgconn.PgError](err)
+	if !is || failure.Code != checkViolation {
+		return err
+	}
+	for _, check := range m.file.Prices.Checks() {
+		if check.Name == failure.ConstraintName {
+			return fmt.Errorf("nothing was changed; %s rejects a row that is already stored; correct its expr, rebuild, "+
+				"and run migrate again: %w", m.file.Describe(check), failure)
+		}
+	}
+	return err
 }
 
 // warnAboutFile reports what has no effect, and the harmful objects that the migration didn't have to create.

@@ -213,6 +213,7 @@ func TestWorkableEditIsApplied(t *testing.T) {
 		newCheck("sqrt(2 - price) > 0"):                                                              1,
 		newColumn(`type = numeric;fill = sql("coalesce(mine, price)")`):                              0,
 		fillAfter(`column "year" {;type = int;fill = sql("1");}`, "age", "extract(year FROM now())"): 0,
+		fillAfter(spreadColumn, "bps", "coalesce(spread, highest - lowest)"):                         1,
 		newCheck("price < 2"):                                                                        1,
 		newUnique("column.round_time"):                                                               1,
 	} {
@@ -240,10 +241,8 @@ func TestImpossibleCheckWarnsUnlessARowViolatesIt(t *testing.T) {
 	apply(t, o.DatabaseURL)
 	insert(t, o.DatabaseURL)
 	schema, line := newCheck("price < 0").apply(t)
-	var said string
-	o.OnNote = func(text string) { said += text }
-	if _, err := migrations.RunSchema(t.Context(), o, schema); err == nil || !strings.Contains(said, line) {
-		t.Errorf("with a stored row: got %v and the warning %q, want an error and a warning with %s", err, said, line)
+	if _, err := migrations.RunSchema(t.Context(), o, schema); !message.Mentions(fmt.Sprint(err), line+"…stored…correct") {
+		t.Errorf("with a stored row: got %v, want an error with %s and the fix", err, line)
 	}
 	do(t, o.DatabaseURL, "DELETE FROM prices")
 	if _, warnings := runSchema(t, o, schema); len(warnings) != 1 || !message.Mentions(warnings[0], line+"…rejects") {
@@ -251,17 +250,25 @@ func TestImpossibleCheckWarnsUnlessARowViolatesIt(t *testing.T) {
 	}
 }
 
-// The samples don't have the column weight, so they can't confirm that the fill uses spread.
-func TestFillThatMayUseALaterFillWarns(t *testing.T) {
+// The file and the samples have none of these columns. The owner removed spread from the file, and added the others with SQL.
+func TestFillMustNotUseALaterColumnThatOnlyTheDatabaseHas(t *testing.T) {
 	t.Parallel()
 	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
 	schema, _ := edit{inPrices: spreadColumn}.apply(t)
 	runSchema(t, o, schema)
-	do(t, o.DatabaseURL, "ALTER TABLE prices ADD weight int DEFAULT 1")
-	schema, line := fillAfter(spreadColumn, "bps", "weight * spread").apply(t)
-	if _, warnings := runSchema(t, o, schema); len(warnings) != 1 || !message.Mentions(warnings[0], line+"…spread…sorts after") {
-		t.Errorf("warned %q, want one warning with %s and the fix", warnings, line)
+	do(t, o.DatabaseURL, "ALTER TABLE prices ADD weight int DEFAULT 1, ADD gap numeric GENERATED ALWAYS AS (highest - lowest) STORED")
+	for expression, want := range map[string]string{
+		"weight * coalesce(spread, 0)": "spread…sorts after",
+		"weight * coalesce(gap, 0)":    "generated column gap",
+	} {
+		schema, line := fillAfter("", "bps", expression).apply(t)
+		if _, err := migrations.RunSchema(t.Context(), o, schema); !message.Mentions(fmt.Sprint(err), line+"…"+want) {
+			t.Errorf("%s: got %v, want %s %s", expression, err, line, want)
+		}
 	}
+	schema, _ = fillAfter("", "spread_bps", "weight * spread").apply(t)
+	runSchema(t, o, schema)
+	wantSettled(t, o.DatabaseURL, schema)
 }
 
 func TestEditMayUseWhatTheOwnerCreatedWithSQL(t *testing.T) {

@@ -84,7 +84,7 @@ func (m *migration) migrateSchema(ctx context.Context) error {
 				err, pgx.Identifier{name.String}.Sanitize(), pgx.Identifier{user.String}.Sanitize())
 		}
 		if err != nil {
-			return err
+			return m.explainViolation(err)
 		}
 	}
 	if err := m.fillInserts(ctx, name.String); err != nil {

@@ -39,7 +39,9 @@ func allowedImports() map[string][]string {
 			"migrations/columns", "migrations/internal/partitions", "migrations/internal/sqlrows", "migrations/pgurl",
 		},
 		"migrations/internal/schemafile": {"migrations/grants"},
-		"migrations/internal/review":     {"migrations/columns", "migrations/grants", "migrations/internal/schemafile"},
+		"migrations/internal/review": {
+			"migrations/columns", "migrations/grants", "migrations/internal/schemafile", "migrations/internal/sqlrows",
+		},
 		"migrations": {
 			"migrations/columns", "migrations/grants", "migrations/internal/partitions", "migrations/internal/review",
 			"migrations/internal/schemafile", "migrations/internal/sqlrows", "migrations/pgurl",

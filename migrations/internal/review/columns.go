@@ -57,12 +57,13 @@ func (r *review) columns(ctx context.Context) {
 			r.defaultValue(ctx, all, c)
 		}
 	}
-	byTrigger := func(a, b column) int { return schemafile.FillOrder(a.Column, b.Column) }
+	inputs := r.inputs(ctx, all)
+	byTrigger := func(a, b column) int { return schemafile.FillOrder(a.Name, b.Name) }
 	for _, c := range slices.SortedFunc(slices.Values(all), byTrigger) {
 		if fill := r.file.FillOf(c.Column); fill != nil {
 			inTrigger := "SELECT " + group(fill.Expression) + " FROM (SELECT new.*) new_row"
 			f := formula{"fill", fill.Expression, inTrigger, "new"}
-			r.fillOrder(ctx, all, c, f)
+			r.fillOrder(ctx, inputs, c, f)
 			r.compute(ctx, all, c, f)
 		}
 	}

@@ -81,9 +81,12 @@ func (f *File) FillOf(column *schema.Column) *Fill {
 	return &f.Fills[i]
 }
 
-// FillOrder compares columns by when their fills run. Each fill is a trigger named after its column, and Postgres fires
-// triggers in the order of their names. The review and the backfill follow that order, so that all rows agree.
-func FillOrder(a, b *schema.Column) int { return strings.Compare(a.Name, b.Name) }
+// FillPrefix returns what precedes a column's name in the name of its fill's trigger.
+func FillPrefix(table *schema.Table) string { return table.Name + "_fill_" }
+
+// FillOrder compares the names of two columns by when their fills run. Postgres fires triggers in the order of their
+// names. The review and the backfill follow that order, so that all rows agree.
+func FillOrder(a, b string) int { return strings.Compare(a, b) }
 
 // AllNodesCanInsert reports whether nodes of every version can insert rows into a table with this column.
 func AllNodesCanInsert(column *schema.Column) bool {
