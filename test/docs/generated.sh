@@ -75,14 +75,16 @@ check_upgrade() {
   [ "$(image_of "$node")" != "$before" ] || die "the upgrade left $node on the old image"
 }
 
-# check_bad_backups tries to restore a backup of the wrong database, and one that is cut short. Both must change nothing.
+# check_bad_backups tries to restore backups that are of the wrong database, cut short, or without tables. They must
+# change nothing.
 check_bad_backups() {
   local bad before
   before=$(docker-compose ps -q db)
   mv prices.dump good.dump
   docker-compose exec -T db pg_dump -U postgres -d postgres -Fc </dev/null >empty.dump
   head -c -100 good.dump >short.dump
-  for bad in empty.dump short.dump; do
+  docker-compose exec -T db pg_dump -U postgres -d gossip_price -Fc --data-only </dev/null >rows.dump
+  for bad in empty.dump short.dump rows.dump; do
     cp "$bad" prices.dump
     ! follow docs/guides/compose.md 'count_prices prices.dump && docker-compose down' || die "the volume was deleted for $bad"
     ! follow docs/guides/compose.md 'count_prices prices.dump && docker-compose stop' || die "$bad was restored"
@@ -151,7 +153,7 @@ default_directories() {
     echo 64e38eb/org
     return
   fi
-  (cd "$RECORDED" && cksum ./*/{org,consortium/member}/docker-compose.yaml) | awk '!seen[$1]++ { print $3 }' | xargs dirname
+  (cd "$RECORDED" && cksum -- */{org,consortium/member}/docker-compose.yaml) | awk '!seen[$1]++ { print $3 }' | xargs dirname
 }
 
 clean_up() {
