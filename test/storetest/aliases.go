@@ -27,7 +27,7 @@ var (
 func AliasColumns(t testing.TB) []string {
 	t.Helper()
 	_, self, _, _ := runtime.Caller(0)
-	module := os.DirFS(filepath.Join(filepath.Dir(self), "../.."))
+	module := os.DirFS(filepath.Join(filepath.Dir(self), "..", ".."))
 	words := map[string]bool{}
 	addFile := func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {

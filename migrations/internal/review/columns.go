@@ -230,7 +230,7 @@ func (r *review) compute(ctx context.Context, all []column, c column, f formula)
 // createdTime checks the column by which readers follow the table.
 func (r *review) createdTime(ctx context.Context) {
 	const isNow = "(created_time BETWEEN now() - interval '1 minute' AND clock_timestamp() + interval '1 minute') IS TRUE"
-	if r.ask(ctx, "SELECT bool_and("+isNow+") FROM "+r.stored(ordinary), "created_time").no {
+	if r.ask(ctx, "SELECT bool_and("+isNow+") FROM "+r.stored(), "created_time").no {
 		c, _ := r.file.Prices.Column("created_time")
 		r.harm(c, `must be the time of the insert, because readers follow the table by it; write default = sql("now()")`)
 	}

@@ -15,7 +15,7 @@ import (
 // they accept the network's own rows, so only invalid SQL is harmful. Postgres tries a new check on the stored rows.
 func (r *review) checks(ctx context.Context) {
 	for _, check := range r.file.Prices.Checks() {
-		query := "SELECT bool_and(" + group(check.Expr) + " IS NOT FALSE) FROM " + r.stored(ordinary)
+		query := "SELECT bool_and(" + group(check.Expr) + " IS NOT FALSE) FROM " + r.stored()
 		switch a := r.ask(ctx, query, check.Expr); {
 		case a.mistake != nil:
 			isInvalidSQL := strings.HasPrefix(a.mistake.Code, "42")
@@ -71,7 +71,7 @@ func (r *review) index(ctx context.Context, index *schema.Index, unique bool) {
 		parts = append(parts, group(schemafile.KeySQL(part.C, part.X)))
 	}
 	key := strings.Join(parts, ", ")
-	from := " FROM " + r.stored(ordinary) + " WHERE " + where
+	from := " FROM " + r.stored() + " WHERE " + where
 	if a := r.ask(ctx, "SELECT sum(num_nulls("+key+")) = 0"+from, key, where); a.mistake != nil {
 		r.fails(index, a.certain, "has an expression that", a.mistake.Message)
 		return

@@ -63,7 +63,7 @@ func Prices(ctx context.Context, tx *sql.Tx, file *schemafile.File) ([]Problem, 
 	}
 	r.table()
 	// A hardened server may deny a function that the samples need. That must not be blamed on the file.
-	if r.ask(ctx, "SELECT bool_and(prices IS NOT NULL) FROM "+r.stored(ordinary)).yes {
+	if r.ask(ctx, "SELECT bool_and(prices IS NOT NULL) FROM "+r.stored()).yes {
 		r.columns(ctx)
 		r.checks(ctx)
 		r.keys(ctx)

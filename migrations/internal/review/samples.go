@@ -43,5 +43,5 @@ func rows(samples string, steps ...step) string {
 	return "(" + query + ")"
 }
 
-// stored returns a FROM item for the samples after the steps so far.
-func (r *review) stored(samples string) string { return rows(samples, r.steps...) + " prices" }
+// stored returns a FROM item for the ordinary samples after the steps so far.
+func (r *review) stored() string { return rows(ordinary, r.steps...) + " prices" }
