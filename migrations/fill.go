@@ -11,6 +11,7 @@ import (
 	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/gossip-price/gossip-price/migrations/grants"
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
@@ -35,10 +36,7 @@ func (m *migration) addFilled(
 		if err != nil {
 			return nil, err
 		}
-		for _, column := range filled {
-			statements = append(statements, backfillSQL(m.file.FillOf(column))...)
-		}
-		if err := m.runAll(ctx, statements...); err != nil {
+		if err := m.runAll(ctx, append(statements, backfillSQL(filled)...)...); err != nil {
 			return nil, err
 		}
 		others = append(others, modify(table.T, rest...)...)
@@ -48,31 +46,33 @@ func (m *migration) addFilled(
 
 // splitByFill sorts the changes to a table into the new columns that precede the fills, the new columns with a fill, in
 // their order, and everything else.
-func (m *migration) splitByFill(changes []schema.Change) (plain []schema.Change, filled []*schema.Column, rest []schema.Change) {
+func (m *migration) splitByFill(changes []schema.Change) (plain []schema.Change, filled []*schemafile.Fill, rest []schema.Change) {
 	for _, change := range changes {
 		switch add, is := change.(*schema.AddColumn); {
 		case !is || schemafile.Generated(add.C) != nil:
 			rest = append(rest, change)
 		case m.file.FillOf(add.C) != nil:
-			filled = append(filled, add.C)
+			filled = append(filled, m.file.FillOf(add.C))
 		default:
 			plain = append(plain, change)
 		}
 	}
-	slices.SortFunc(filled, func(a, b *schema.Column) int { return schemafile.FillOrder(a.Name, b.Name) })
+	slices.SortFunc(filled, func(a, b *schemafile.Fill) int { return schemafile.FillOrder(a.Column.Name, b.Column.Name) })
 	return plain, filled, rest
 }
 
-// backfillSQL returns the statements that add a column, and fill it in a table rewrite. That needs disk space for a
-// second copy of the table, but little memory. An UPDATE would take three times as long, double the size of the table,
-// and fire the user's triggers. Fills can't share a rewrite, because its expressions all see the row as it was before.
-func backfillSQL(f *schemafile.Fill) []string {
-	table, column := pgx.Identifier{f.Table.Schema.Name, f.Table.Name}.Sanitize(), pgx.Identifier{f.Column.Name}.Sanitize()
-	return []string{
-		fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s %s", table, column, f.Type),
-		fmt.Sprintf("ALTER TABLE %s ALTER COLUMN %s TYPE %s USING (%s), ALTER COLUMN %[2]s SET NOT NULL",
-			table, column, f.Type, f.Expression),
+// backfillSQL returns the statements that add the columns, and then fill each in a table rewrite. That needs disk space
+// for a second copy of the table, but little memory. An UPDATE would take three times as long, double the size of the
+// table, and fire the user's triggers. Fills can't share a rewrite, because its expressions all see the row as it was.
+func backfillSQL(fills []*schemafile.Fill) []string {
+	var adds, rewrites []string
+	for _, f := range fills {
+		table, column := pgx.Identifier{f.Table.Schema.Name, f.Table.Name}.Sanitize(), pgx.Identifier{f.Column.Name}.Sanitize()
+		adds = append(adds, fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s %s", table, column, f.Type))
+		rewrites = append(rewrites, fmt.Sprintf("ALTER TABLE %s ALTER COLUMN %s TYPE %s USING (%s), ALTER COLUMN %[2]s SET NOT NULL",
+			table, column, f.Type, f.Expression))
 	}
+	return append(adds, rewrites...)
 }
 
 // fillTrigger returns the name of a fill's trigger and of its function.
@@ -140,20 +140,33 @@ func (m *migration) fillInserts(ctx context.Context, schemaName string) error {
 	return nil
 }
 
-// dropRenamedFills drops the triggers of the columns that the owner has renamed, so that fillInserts creates them anew.
-// A trigger's WHEN clause follows the column, but its function still assigns to the old name, which makes inserts fail.
-func (m *migration) dropRenamedFills(ctx context.Context, table *schema.Table) error {
+// columnTrigger is an enabled trigger, with the body of its function and a column in its WHEN clause.
+type columnTrigger struct{ name, body, column string }
+
+// columnTriggers returns the triggers of a table that have the same name as their function, as those of fills do. It
+// returns none if a hardened server hides them.
+func (m *migration) columnTriggers(ctx context.Context, table string) (triggers []columnTrigger, err error) {
 	const query = `SELECT tgname, prosrc, attname FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid AND proname = tgname
 		JOIN pg_depend ON (classid, objid, refobjid) = (pg_trigger.tableoid, pg_trigger.oid, tgrelid)
 		JOIN pg_attribute ON (attrelid, attnum) = (refobjid, refobjsubid)
 		WHERE tgrelid = $1::regclass AND tgenabled <> 'D' ORDER BY 1`
-	if len(m.file.Fills) == 0 { // a hardened server may hide the triggers
-		return nil
+	fields := func(t *columnTrigger) []any { return []any{&t.name, &t.body, &t.column} }
+	failure, err := m.attempt(ctx, func() (err error) {
+		triggers, err = sqlrows.Collect(ctx, m.tx, fields, query, table)
+		return err
+	})
+	if failure != nil && !grants.Denied(failure) {
+		return nil, failure
 	}
-	type trigger struct{ name, body, column string }
-	fields := func(t *trigger) []any { return []any{&t.name, &t.body, &t.column} }
+	return triggers, err
+}
+
+// dropRenamedFills finds the columns that the owner has renamed with SQL. A trigger's WHEN clause follows the column, but
+// its function still assigns to the old name, which makes inserts fail. If schema.hcl has a fill under the new name, it
+// drops the trigger, so that fillInserts creates it anew. Otherwise it tells the owner what to do.
+func (m *migration) dropRenamedFills(ctx context.Context, table *schema.Table) error {
 	quoted := pgx.Identifier{table.Schema.Name, table.Name}.Sanitize()
-	triggers, err := sqlrows.Collect(ctx, m.tx, fields, query, quoted)
+	triggers, err := m.columnTriggers(ctx, quoted)
 	if err != nil {
 		return fmt.Errorf("look up the triggers of table %s: %w", table.Name, err)
 	}
@@ -164,16 +177,16 @@ func (m *migration) dropRenamedFills(ctx context.Context, table *schema.Table) e
 			continue
 		}
 		column, _ := table.Column(t.column)
-		oldColumn, isAddedAgain := table.Column(oldName)
+		oldColumn, hasOldName := table.Column(oldName)
 		switch {
 		case m.file.FillOf(column) != nil:
 			err = m.run(ctx, "DROP TRIGGER "+pgx.Identifier{t.name}.Sanitize()+" ON "+quoted)
-		case isAddedAgain:
+		case hasOldName: // this migration would add the column a second time
 			err = fmt.Errorf("%s is named %s in the database; nothing was changed, so rename it in schema.hcl too, "+
 				"rebuild, and run migrate again", m.file.Describe(oldColumn), t.column)
 		default:
 			m.warn("column %s of table %s was renamed to %s, so its trigger %s can make inserts fail; "+
-				"give %[3]s its fill in schema.hcl, or drop the trigger", oldName, table.Name, t.column, t.name)
+				"give %[3]s its fill in schema.hcl, or drop the trigger and let the column be null", oldName, table.Name, t.column, t.name)
 		}
 		if err != nil {
 			return err

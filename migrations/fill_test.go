@@ -37,6 +37,7 @@ func TestNewNotNullColumnIsBackfilled(t *testing.T) {
 		"user objects":          fillWithUserObjects,
 		"interrupted":           fillInterrupted,
 		"uses new columns":      fillFromNewColumns,
+		"has a fallback":        fillWithFallback,
 		"names of variables":    fillFromVariableNames,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -264,6 +265,18 @@ func fillFromNewColumns(t *testing.T, address string) {
 	wantSettled(t, address, schema)
 }
 
+// fillWithFallback adds a fill together with a later one, which it uses but doesn't need.
+func fillWithFallback(t *testing.T, address string) {
+	apply(t, address)
+	insertAs(t, address, "a", 3)
+	schema, _ := fillAfter(spreadColumn, "doubled", "2 * coalesce(spread, highest - lowest)").apply(t)
+	runSchema(t, migrations.Options{DatabaseURL: address}, schema)
+	insertAs(t, address, "b", 4)
+	if got := queryValue(t, address, "SELECT string_agg(doubled::text, ' ' ORDER BY id) FROM prices"); got != "4 6" {
+		t.Errorf("doubled = %s, want 4 6", got)
+	}
+}
+
 // fillFromVariableNames uses columns that are named like the variables and aliases in a trigger function.
 func fillFromVariableNames(t *testing.T, address string) {
 	apply(t, address)
@@ -334,18 +347,26 @@ func TestRenamedColumnKeepsItsFill(t *testing.T) {
 func TestColumnRenamedOnlyInTheDatabaseIsReported(t *testing.T) {
 	t.Parallel()
 	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
-	other := strings.Replace(spread, "spread", "other", 1)
-	runSchema(t, o, withColumn(spread+other))
+	runSchema(t, o, withColumn(spread))
 	do(t, o.DatabaseURL, "ALTER TABLE prices RENAME spread TO width")
-	_, err := migrations.RunSchema(t.Context(), o, withColumn(spread+other))
+	_, err := migrations.RunSchema(t.Context(), o, withColumn(spread))
 	if !message.Mentions(fmt.Sprint(err), "line…spread…width…rename it") {
 		t.Errorf("with the old name in the file: got %v, want an error with the line and the fix", err)
 	}
-	if _, warnings := runSchema(t, o, withColumn(other)); len(warnings) != 1 || !message.Mentions(warnings[0], "spread…width…fill") {
+	if _, warnings := runSchema(t, o, migrations.Schema()); len(warnings) != 1 || !message.Mentions(warnings[0], "spread…width…fill") {
 		t.Errorf("with neither name in the file: warned %q, want one warning with both names and the fix", warnings)
 	}
 	do(t, o.DatabaseURL, "ALTER TABLE prices DISABLE TRIGGER prices_fill_spread")
-	wantSettled(t, o.DatabaseURL, withColumn(other))
+	wantSettled(t, o.DatabaseURL, migrations.Schema())
+}
+
+func TestSchemaWithoutFillsNeedsNoAccessToTriggers(t *testing.T) {
+	t.Parallel()
+	admin, node := postgrestest.Start(t).NodeDatabase(t)
+	owner := ordinaryOwner(t, admin, node)
+	do(t, admin, "REVOKE SELECT ON pg_trigger FROM PUBLIC")
+	apply(t, owner)
+	wantSettled(t, owner, migrations.Schema())
 }
 
 // The node doesn't know the new column, and its role isn't allowed to execute functions.

@@ -56,7 +56,7 @@ func begin(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
 		"try again later")
 }
 
-// beginWith is like begin, and then runs the SQL from displaceAutovacuum, if there is any.
+// beginWith is like begin, and then runs the SQL from displaceAutovacuumSQL, if there is any.
 func beginWith(ctx context.Context, conn *sql.Conn, displace string) (*sql.Tx, error) {
 	tx, err := begin(ctx, conn)
 	if err != nil || displace == "" {
@@ -90,13 +90,14 @@ func retryOnLock(try func(wait time.Duration) error, pause func(), holders func(
 	return explainLockTimeout(err)
 }
 
-// displaceAutovacuum returns the SQL that makes autovacuum leave the given tables until the transaction ends. It returns
+// displaceAutovacuumSQL returns the SQL that makes autovacuum leave the given tables until the transaction ends. It returns
 // "" if autovacuum isn't at work on them, if it would yield to a brief wait anyway, or if the server hides its sessions.
 //
 // Autovacuum yields only to a statement that has waited for deadlock_timeout, which a server may have raised. The SQL
-// waits that long, or for atLeast, but only for autovacuum's own kind of lock, which holds up neither reads nor inserts.
-// Use it only for a retry, so that a migration without work cancels no vacuum.
-func displaceAutovacuum(ctx context.Context, conn *sql.Conn, tables []*schema.Table, atLeast time.Duration) string {
+// waits that long, but only for autovacuum's own kind of lock, which holds up neither reads nor inserts. atLeast is the
+// wait of the try that follows, which must not give up sooner for this. Use the SQL only for a retry, so that a
+// migration without work cancels no vacuum.
+func displaceAutovacuumSQL(ctx context.Context, conn *sql.Conn, tables []*schema.Table, atLeast time.Duration) string {
 	const margin = 500 * time.Millisecond
 	// Autovacuum's sessions have no user. Locking a table also locks its partitions.
 	const query = `SELECT string_agg(DISTINCT format('%s.%I', relnamespace::regnamespace, relname), ', '),

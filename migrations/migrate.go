@@ -112,7 +112,7 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	try := func(wait time.Duration) error {
 		var displace string
 		if isRetry := m != nil; isRetry {
-			displace = displaceAutovacuum(ctx, conn, m.file.Schema.Tables, wait)
+			displace = displaceAutovacuumSQL(ctx, conn, m.file.Schema.Tables, wait)
 		}
 		notes = nil
 		m = &migration{progress: o.Progress, onNote: func(text string) { notes = append(notes, text) }}
@@ -141,7 +141,7 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 }
 
 // start begins the migration's transaction and makes the required changes, waiting for each lock no longer than wait.
-// The transaction stays open unless that fails. displace is empty, or comes from displaceAutovacuum.
+// The transaction stays open unless that fails. displace is empty, or comes from displaceAutovacuumSQL.
 func (m *migration) start(
 	ctx context.Context, conn *sql.Conn, o Options, nodes grants.Role, searchPath, displace string, wait time.Duration,
 ) (err error) {

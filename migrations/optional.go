@@ -174,13 +174,13 @@ func (o *optional) step(ctx context.Context, work func(context.Context) error) e
 	if !isLockTimeout(err) {
 		return err
 	}
-	if displace := displaceAutovacuum(ctx, o.conn, o.file.Schema.Tables, stepLockTimeout); displace != "" {
+	if displace := displaceAutovacuumSQL(ctx, o.conn, o.file.Schema.Tables, stepLockTimeout); displace != "" {
 		return o.transact(ctx, displace, work)
 	}
 	return err
 }
 
-// transact runs the work of a step in a new transaction. displace is empty, or comes from displaceAutovacuum.
+// transact runs the work of a step in a new transaction. displace is empty, or comes from displaceAutovacuumSQL.
 func (o *optional) transact(ctx context.Context, displace string, work func(context.Context) error) (err error) {
 	before := len(o.ran)
 	if o.tx, err = beginWith(ctx, o.conn, displace); err != nil {

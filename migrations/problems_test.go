@@ -70,6 +70,7 @@ func harmfulAdditions() []harmfulEdit {
 		{newColumn(`type = sql("txet");null = true`), "txet"},
 		{newCheck("piar <> ''"), "piar"},
 		{fillAfter(spreadColumn, "bps", "spread / price"), "spread…sorts after"},
+		{fillAfter(spreadColumn, "bps", "coalesce(spread, 0) / (highest - lowest + 1)"), "spread…sorts after"},
 		{fillAfter(spreadColumn, "bps", "coalesce(NEW.spread, 0)"), "spread…sorts after"},
 		{fillAfter(`column "gap" {;type = numeric;as = "highest - lowest";}`, "gap_bps", "coalesce(gap, 0)"), "generated column gap"},
 		{newUnique("column.pair"), "lost…column.id"},
@@ -213,7 +214,7 @@ func TestWorkableEditIsApplied(t *testing.T) {
 		newCheck("sqrt(2 - price) > 0"):                                                              1,
 		newColumn(`type = numeric;fill = sql("coalesce(mine, price)")`):                              0,
 		fillAfter(`column "year" {;type = int;fill = sql("1");}`, "age", "extract(year FROM now())"): 0,
-		fillAfter(spreadColumn, "bps", "coalesce(spread, highest - lowest)"):                         1,
+		fillAfter(spreadColumn, "bps", "coalesce(spread, highest-lowest)"):                           0,
 		newCheck("price < 2"):                                                                        1,
 		newUnique("column.round_time"):                                                               1,
 	} {

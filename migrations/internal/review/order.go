@@ -3,6 +3,7 @@ package review
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -26,7 +27,7 @@ type input struct {
 func (r *review) inputs(ctx context.Context, all []column) (inputs []input) {
 	for _, c := range all {
 		in := input{name: c.Name, kind: c.kind}
-		if fill := r.file.FillOf(c.Column); fill != nil && !c.written {
+		if fill := r.file.FillOf(c.Column); fill != nil && !c.written { // if nodes write it, it has a value from the start
 			in.filled, in.expression = true, fill.Expression
 		} else if generated := schemafile.Generated(c.Column); generated != nil {
 			in.generated, in.expression = true, generated.Expr
@@ -52,17 +53,22 @@ func (r *review) inputs(ctx context.Context, all []column) (inputs []input) {
 func (r *review) fillOrder(ctx context.Context, inputs []input, c column, f formula) {
 	for _, in := range inputs {
 		problem := orderProblem(c.Name, in)
-		if problem == "" || !r.uses(ctx, f, inputs, in) {
-			continue
-		}
-		// A fill such as coalesce(spread, highest - lowest) gives the right value anyway.
-		hasFallback := in.expression != "" && strings.Contains(f.fromFile, in.expression)
-		r.report(c.Column, !hasFallback, "has a fill that uses "+problem)
-		if !hasFallback {
-			r.unknown = append(r.unknown, c.Name) // its values would only cause more reports
+		if problem != "" && mentions([]string{withoutFallback(f.fromFile, in)}, in.name) && r.uses(ctx, f, inputs, in) {
+			r.harm(c.Column, "has a fill that uses %s", problem)
+			r.unknown = append(r.unknown, c.Name) // skips its other checks, which would report the same mistake
 			return
 		}
 	}
+}
+
+// withoutFallback removes the one use of an input that is right even while it is null: coalesce with its own expression,
+// as in coalesce(spread, highest - lowest). Spaces and case don't matter.
+func withoutFallback(expression string, in input) string {
+	pattern := "(?i)"
+	for _, character := range strings.Join(strings.Fields("coalesce("+in.name+","+in.expression+")"), "") {
+		pattern += `\s*` + regexp.QuoteMeta(string(character))
+	}
+	return regexp.MustCompile(pattern).ReplaceAllString(expression, " ")
 }
 
 // orderProblem says why the fill of the named column can't use an input, and how to fix that. It returns "" if it can.
@@ -81,9 +87,6 @@ func orderProblem(name string, in input) string {
 // shows. So Postgres parses the formula for a row that has every other input, and says whether a column is missing.
 func (r *review) uses(ctx context.Context, f formula, inputs []input, used input) bool {
 	const undefinedColumn = "42703"
-	if !mentions([]string{f.fromFile}, used.name) {
-		return false
-	}
 	var others []string
 	for _, in := range inputs {
 		if in.name != used.name && mentions([]string{f.fromFile}, in.name) {
