@@ -3,7 +3,6 @@ package review
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -50,25 +49,35 @@ func (r *review) inputs(ctx context.Context, all []column) (inputs []input) {
 }
 
 // fillOrder reports a fill that uses a column which gets its value later.
-func (r *review) fillOrder(ctx context.Context, inputs []input, c column, f formula) {
+func (r *review) fillOrder(ctx context.Context, all []column, inputs []input, c column, f formula) {
 	for _, in := range inputs {
 		problem := orderProblem(c.Name, in)
-		if problem != "" && mentions([]string{withoutFallback(f.fromFile, in)}, in.name) && r.uses(ctx, f, inputs, in) {
-			r.harm(c.Column, "has a fill that uses %s", problem)
-			r.unknown = append(r.unknown, c.Name) // skips its other checks, which would report the same mistake
-			return
+		if problem == "" || !r.uses(ctx, f, inputs, in) {
+			continue
 		}
+		if r.hasFallback(ctx, all, f, in) {
+			r.caution(c.Column, "has a fill that uses %s", problem)
+			continue
+		}
+		r.harm(c.Column, "has a fill that uses %s", problem)
+		r.unknown = append(r.unknown, c.Name) // skips its other checks, which would report the same mistake
+		return
 	}
 }
 
-// withoutFallback removes the one use of an input that is right even while it is null: coalesce with its own expression,
-// as in coalesce(spread, highest - lowest). Spaces and case don't matter.
-func withoutFallback(expression string, in input) string {
-	pattern := "(?i)"
-	for _, character := range strings.Join(strings.Fields("coalesce("+in.name+","+in.expression+")"), "") {
-		pattern += `\s*` + regexp.QuoteMeta(string(character))
+// hasFallback reports whether a formula seems to compute an input itself while that is null, as
+// coalesce(spread, highest - lowest) does. It must contain the input's expression, and give the same results for the
+// samples with and without the input's value. The samples alone would miss a threshold that none of them reaches.
+func (r *review) hasFallback(ctx context.Context, all []column, f formula, in input) bool {
+	withoutSpaces := func(text string) string { return strings.Join(strings.Fields(text), "") }
+	if in.expression == "" || !strings.Contains(withoutSpaces(f.fromFile), withoutSpaces(in.expression)) {
+		return false
 	}
-	return regexp.MustCompile(pattern).ReplaceAllString(expression, " ")
+	results := func(steps ...step) string {
+		return fmt.Sprintf("(SELECT array_agg(%s ORDER BY id) FROM %s %s)", group(f.sql), rows(ordinary, steps...), f.alias)
+	}
+	withValue := slices.Concat(r.steps, []step{assign(all, in.name, group(in.expression)+"::"+in.kind, f.alias)})
+	return r.ask(ctx, "SELECT "+results(r.steps...)+" = "+results(withValue...), f.fromFile, in.expression).yes
 }
 
 // orderProblem says why the fill of the named column can't use an input, and how to fix that. It returns "" if it can.
@@ -87,6 +96,9 @@ func orderProblem(name string, in input) string {
 // shows. So Postgres parses the formula for a row that has every other input, and says whether a column is missing.
 func (r *review) uses(ctx context.Context, f formula, inputs []input, used input) bool {
 	const undefinedColumn = "42703"
+	if !mentions([]string{f.fromFile}, used.name) {
+		return false
+	}
 	var others []string
 	for _, in := range inputs {
 		if in.name != used.name && mentions([]string{f.fromFile}, in.name) {
