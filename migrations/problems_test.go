@@ -216,7 +216,7 @@ func TestWorkableEditIsApplied(t *testing.T) {
 		newCheck("sqrt(2 - price) > 0"):                                                                    1,
 		newColumn(`type = numeric;fill = sql("coalesce(mine, price)")`):                                    0,
 		fillAfter(`column "year" {;type = int;fill = sql("1");}`, "age", "extract(year FROM now())"):       0,
-		fillAfter(spreadColumn, "bps", "coalesce(spread, highest-lowest)"):                                 1,
+		fillAfter(spreadColumn, "bps", "COALESCE(spread, HIGHEST-LOWEST)"):                                 1,
 		fillAfter(spreadColumn, "bps", "CASE WHEN spread IS NULL THEN (highest - lowest) ELSE spread END"): 1,
 		newCheck("price < 2"):                                                                              1,
 		newUnique("column.round_time"):                                                                     1,

@@ -69,8 +69,8 @@ func (r *review) fillOrder(ctx context.Context, all []column, inputs []input, c 
 // coalesce(spread, highest - lowest) does. It must contain the input's expression, and give the same results for the
 // samples with and without the input's value. The samples alone would miss a threshold that none of them reaches.
 func (r *review) hasFallback(ctx context.Context, all []column, f formula, in input) bool {
-	withoutSpaces := func(text string) string { return strings.Join(strings.Fields(text), "") }
-	if in.expression == "" || !strings.Contains(withoutSpaces(f.fromFile), withoutSpaces(in.expression)) {
+	normalize := func(text string) string { return strings.ToLower(strings.Join(strings.Fields(text), "")) }
+	if in.expression == "" || !strings.Contains(normalize(f.fromFile), normalize(in.expression)) {
 		return false
 	}
 	results := func(steps ...step) string {
