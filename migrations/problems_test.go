@@ -73,6 +73,10 @@ func harmfulAdditions() []harmfulEdit {
 		{fillAfter(spreadColumn, "bps", "coalesce(spread, 0) / (highest - lowest + 1)"), "spread…sorts after"},
 		{fillAfter(spreadColumn, "is_wide", "coalesce(spread > 1000, false)::int"), "spread…sorts after"},
 		{fillAfter(`column "whole" {;type = bigint;fill = sql("price");}`, "rest", "price - coalesce(whole, price)"), "whole…sorts after"},
+		{
+			fillAfter(spreadColumn+`;column "spread_rel" {;type = numeric;fill = sql("spread / price");}`, "bps", "coalesce(spread_rel, 0)"),
+			"spread_rel…sorts after",
+		},
 		{fillAfter(spreadColumn, "bps", "coalesce(NEW.spread, 0)"), "spread…sorts after"},
 		{fillAfter(`column "gap" {;type = numeric;as = "highest - lowest";}`, "gap_bps", "coalesce(gap, 0)"), "generated column gap"},
 		{newUnique("column.pair"), "lost…column.id"},
@@ -218,8 +222,11 @@ func TestWorkableEditIsApplied(t *testing.T) {
 		fillAfter(`column "year" {;type = int;fill = sql("1");}`, "age", "extract(year FROM now())"):       0,
 		fillAfter(spreadColumn, "bps", "COALESCE(spread, HIGHEST-LOWEST)"):                                 1,
 		fillAfter(spreadColumn, "bps", "CASE WHEN spread IS NULL THEN (highest - lowest) ELSE spread END"): 1,
-		newCheck("price < 2"):                                                                              1,
-		newUnique("column.round_time"):                                                                     1,
+		fillAfter(`column "mid" {;type = numeric(20, 8);fill = sql("(highest + lowest) / 2");}`,
+			"gap", "price - coalesce(mid, (lowest + highest) / 2)"): 1,
+		{inPrices: spreadColumn + `;column "info" { # here;type = json;fill = sql("to_json(coalesce(spread, highest - lowest))");}`}: 1,
+		newCheck("price < 2"):          1,
+		newUnique("column.round_time"): 1,
 	} {
 		o := migrations.Options{DatabaseURL: server.Database(t)}
 		schema, line := e.apply(t)

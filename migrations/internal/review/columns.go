@@ -57,20 +57,19 @@ func (r *review) columns(ctx context.Context) {
 			r.defaultValue(ctx, all, c)
 		}
 	}
-	inputs := r.inputs(ctx, all)
-	byTrigger := func(a, b column) int { return schemafile.FillOrder(a.Name, b.Name) }
-	for _, c := range slices.SortedFunc(slices.Values(all), byTrigger) {
-		if fill := r.file.FillOf(c.Column); fill != nil {
-			inTrigger := "SELECT " + group(fill.Expression) + " FROM (SELECT new.*) new_row"
-			f := formula{"fill", fill.Expression, inTrigger, "new"}
-			r.fillOrder(ctx, all, inputs, c, f)
-			r.compute(ctx, all, c, f)
-		}
+	filled := slices.DeleteFunc(slices.Clone(all), func(c column) bool { return r.file.FillOf(c.Column) == nil })
+	slices.SortFunc(filled, func(a, b column) int { return schemafile.FillOrder(a.Name, b.Name) })
+	for _, c := range filled {
+		r.compute(ctx, all, c, r.fill(c))
 	}
 	for _, c := range all {
 		if generated := schemafile.Generated(c.Column); generated != nil && !c.written {
 			r.compute(ctx, all, c, formula{"generation expression", generated.Expr, generated.Expr, "prices"})
 		}
+	}
+	inputs := r.inputs(ctx, all)
+	for _, c := range filled {
+		r.fillOrder(ctx, inputs, c, r.fill(c))
 	}
 	r.createdTime(ctx)
 }
@@ -177,6 +176,12 @@ func (r *review) defaultValue(ctx context.Context, all []column, c column) {
 type formula struct {
 	what, fromFile string // its name for the user, and its SQL as written
 	sql, alias     string // its SQL in an insert, and the name of the row there
+}
+
+// fill returns the formula of a column that has a fill.
+func (r *review) fill(c column) formula {
+	expression := r.file.FillOf(c.Column).Expression
+	return formula{"fill", expression, "SELECT " + group(expression) + " FROM (SELECT new.*) new_row", "new"}
 }
 
 // compute checks a column's formula, and adds it to the steps.

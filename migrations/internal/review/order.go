@@ -19,19 +19,15 @@ import (
 type input struct {
 	name, kind        string
 	filled, generated bool
-	expression        string // of its fill or generation, if schema.hcl has it
 }
 
 // inputs returns the columns of the file, and those that only the database has.
 func (r *review) inputs(ctx context.Context, all []column) (inputs []input) {
 	for _, c := range all {
-		in := input{name: c.Name, kind: c.kind}
-		if fill := r.file.FillOf(c.Column); fill != nil && !c.written { // if nodes write it, it has a value from the start
-			in.filled, in.expression = true, fill.Expression
-		} else if generated := schemafile.Generated(c.Column); generated != nil {
-			in.generated, in.expression = true, generated.Expr
-		}
-		inputs = append(inputs, in)
+		inputs = append(inputs, input{
+			name: c.Name, kind: c.kind, generated: schemafile.Generated(c.Column) != nil,
+			filled: r.file.FillOf(c.Column) != nil && !c.written, // if nodes write it, it has a value from the start
+		})
 	}
 	if len(r.file.Fills) == 0 || r.err != nil {
 		return inputs
@@ -48,36 +44,26 @@ func (r *review) inputs(ctx context.Context, all []column) (inputs []input) {
 	})...)
 }
 
-// fillOrder reports a fill that uses a column which gets its value later.
-func (r *review) fillOrder(ctx context.Context, all []column, inputs []input, c column, f formula) {
+// fillOrder reports a fill that uses a column which gets its value later. It needs all steps of the insert.
+//
+// That is harmful unless the fill has a fallback, as in coalesce(spread, highest - lowest). To tell, it computes the fill
+// again for the finished samples, where no column is missing, and compares that with the value that the insert stored.
+func (r *review) fillOrder(ctx context.Context, inputs []input, c column, f formula) {
 	for _, in := range inputs {
 		problem := orderProblem(c.Name, in)
 		if problem == "" || !r.uses(ctx, f, inputs, in) {
 			continue
 		}
-		if r.hasFallback(ctx, all, f, in) {
+		query := fmt.Sprintf("SELECT bool_and(to_jsonb(%s) IS NOT DISTINCT FROM to_jsonb(%s::%s)) FROM %s %s",
+			c.quoted, group(f.sql), c.kind, rows(varied, r.steps...), f.alias)
+		if r.ask(ctx, query, c.Name, f.fromFile).yes {
 			r.caution(c.Column, "has a fill that uses %s", problem)
-			continue
+			return
 		}
+		r.problems = slices.DeleteFunc(r.problems, func(p Problem) bool { return p.Object == c.Column }) // only symptoms
 		r.harm(c.Column, "has a fill that uses %s", problem)
-		r.unknown = append(r.unknown, c.Name) // skips its other checks, which would report the same mistake
 		return
 	}
-}
-
-// hasFallback reports whether a formula seems to compute an input itself while that is null, as
-// coalesce(spread, highest - lowest) does. It must contain the input's expression, and give the same results for the
-// samples with and without the input's value. The samples alone would miss a threshold that none of them reaches.
-func (r *review) hasFallback(ctx context.Context, all []column, f formula, in input) bool {
-	normalize := func(text string) string { return strings.ToLower(strings.Join(strings.Fields(text), "")) }
-	if in.expression == "" || !strings.Contains(normalize(f.fromFile), normalize(in.expression)) {
-		return false
-	}
-	results := func(steps ...step) string {
-		return fmt.Sprintf("(SELECT array_agg(%s ORDER BY id) FROM %s %s)", group(f.sql), rows(ordinary, steps...), f.alias)
-	}
-	withValue := slices.Concat(r.steps, []step{assign(all, in.name, group(in.expression)+"::"+in.kind, f.alias)})
-	return r.ask(ctx, "SELECT "+results(r.steps...)+" = "+results(withValue...), f.fromFile, in.expression).yes
 }
 
 // orderProblem says why the fill of the named column can't use an input, and how to fix that. It returns "" if it can.

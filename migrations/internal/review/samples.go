@@ -14,6 +14,13 @@ const (
 		(4, 'gossip-price', 'BTC-USD', 97000.5, 12, 4, '10 minutes')
 	) rounds (n, network, pair, price, spread, members, minute)`
 
+	// varied crosses any likely threshold. It has prices from 0.01 to a million, spreads of up to half the price, and
+	// networks of different sizes.
+	varied = `SELECT row_number() OVER (), 'n', 'ETH-USD', trim_scale(price), trim_scale(round(price * apart, 4)), members,
+		date_trunc('minute', now())
+	FROM generate_series(-8, 24) step, round(10 ^ (step / 4.0), 4) price, unnest('{0, 0.0001, 0.01, 0.5}'::numeric[]) apart,
+		unnest('{1, 4, 31}'::int[]) members`
+
 	// largest has the longest names and the highest price that nodes accept.
 	largest = `SELECT 1, repeat('n', 32), repeat('A', 12) || '-' || repeat('B', 12), 99999999999999999999.999999999999999999, 0, 31,
 		date_trunc('minute', now())`
