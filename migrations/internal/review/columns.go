@@ -217,24 +217,19 @@ func (r *review) compute(ctx context.Context, all []column, c column, f formula)
 		r.fails(c.Column, certain, part, "its value is too long for "+c.kind) // the cast would cut it
 	case c.written: // only older nodes need the formula
 	case a.yes || a.no:
-		r.steps = append(r.steps, assign(all, c.Name, value, f.alias))
+		list := make([]string, len(all))
+		for i, other := range all {
+			list[i] = other.quoted
+			if other.Column == c.Column {
+				list[i] = value + " AS " + c.quoted
+			}
+		}
+		r.steps = append(r.steps, step{strings.Join(list, ", "), f.alias})
 		return
 	}
 	if !c.written {
 		r.unknown = append(r.unknown, c.Name)
 	}
-}
-
-// assign returns a step that gives the named column a value. alias is the name of the row in that value's SQL.
-func assign(all []column, name, value, alias string) step {
-	list := make([]string, len(all))
-	for i, c := range all {
-		list[i] = c.quoted
-		if c.Name == name {
-			list[i] = value + " AS " + c.quoted
-		}
-	}
-	return step{strings.Join(list, ", "), alias}
 }
 
 // createdTime checks the column by which readers follow the table.
