@@ -11,7 +11,9 @@ const wallets = Array.from({ length: 32 }, (_, i) => new Wallet(id(`gossip-price
 export const roster = wallets.slice(0, 4).map((wallet, i) => `${wallet.address} # node${i}\n`).join('')
 
 /** Returns a row with valid signatures for any values. `round` and `observed` are in seconds before `now`. */
-export function sign({ pair = 'ETH-USD', price = '1.5', round = 10, observed = round, keys = [0, 1, 2], depth = 1 } = {}) {
+export function sign({
+  network = vectors.network, pair = 'ETH-USD', price = '1.5', round = 10, observed = round, keys = [0, 1, 2], depth = 1,
+} = {}) {
   const domain = { name: 'gossip-price', version: '2', salt: id(network) }
   const types = { pair: 'string', price: 'uint256', round: 'uint64', observedAt: 'uint64', proposer: 'address' }
   const digest = TypedDataEncoder.hash(domain, { Price: Object.entries(types).map(([name, type]) => ({ name, type })) }, {
@@ -89,6 +91,8 @@ const rows = {
     'hour 24': edit({ round_time: '2027-01-14T24:00:00-08:00' }),
     'changed proposer': edit({ first_signer: second.signer }),
     'proposer with a bad checksum': edit({ first_signer: badChecksum(row.first_signer) }),
+    'relabeled from another pair': { ...btcRounds[0], pair: 'ETH-USD' },
+    'relabeled from another network': { ...sign({ network: 'other' }), network },
     'changed id': edit({ id: id('other') }),
     'proof too long': sign({ depth: 21 }),
     'short hash in the proof': edit({ proof: ['0x00'] }),
@@ -156,6 +160,9 @@ const rosters = {
     'unknown word': `${a} revoked\n${others}`,
     'unknown option': `${a} expires=${start}\n${others}`,
     'impossible date': `${a} from=2026-02-30T00:00:00Z\n${others}`,
+    'date in a comment': `${a} # until=${later}\n${others}`,
+    'until twice': `${a} until=${later} until=${later}\n${others}`,
+    'date without a time': `${a} from=2027-01-01\n${others}`,
     'one date for two addresses': `${a} ${b} from=${start}\n${c}\n`,
     'hidden line': `# old\u2028quorum=4\n${roster}`,
     'quorum of 0': `quorum=0\n${roster}`,
