@@ -1,6 +1,7 @@
-"""Tests for gossip_price.py. scripts/clients.sh runs them, and provides the devnet and the shared cases.
+"""Tests for gossip_price.py. scripts/clients.sh runs them, and provides the devnet.
 
-The cases come from deploy/typescript/test/cases.js, so both clients are held to the same results as the Go verifier.
+The cases in node/client/testdata/cases.json hold all three clients to the same results. They are generated from
+cases.js and exchanges.js in deploy/typescript/test, and exchanges.js describes their format.
 """
 
 import importlib.util
@@ -18,8 +19,9 @@ import traceback
 import unittest
 import warnings
 from contextlib import closing, suppress
+from copy import deepcopy
 from dataclasses import asdict
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta, timezone
 from decimal import Decimal
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from itertools import islice
@@ -31,10 +33,9 @@ from gossip_price import Client, GossipPriceError, StalePair, Verifier
 
 ROOT = Path(__file__).resolve().parents[2]
 VECTORS = json.loads((ROOT / "consensus/testdata/vectors.json").read_text())
-SHARED = json.loads(subprocess.check_output(["node", ROOT / "deploy/typescript/test/cases.js"], timeout=60))
-HISTORY = json.loads(subprocess.check_output(["node", ROOT / "deploy/typescript/test/history-cases.js"], timeout=60))
-NETWORK, ROSTER, ROUNDS, STALE = SHARED["network"], SHARED["roster"], SHARED["rounds"], SHARED["staleRow"]
-MODIFIED = {**ROUNDS[0], "price": "9999"}
+SHARED = json.loads((ROOT / "node/client/testdata/cases.json").read_text(encoding="utf-8"))
+EXCHANGES = {exchange["name"]: exchange for exchange in SHARED["exchanges"]}
+NETWORK, ROSTER, ROUNDS = SHARED["network"], SHARED["roster"], SHARED["rounds"]
 HALT, NO_HALT = r"^(?!.*(another node|check the)).*reports a halt", r"^(?!.*halt).*another node"
 
 
@@ -86,16 +87,9 @@ class VerifierTest(OfflineTest):
                 gossip_price._recover.cache_clear()
                 self.test_rows_and_rosters()
 
-    def test_relabeled_row(self):
-        self.assertFails("malformed", Verifier("other", ROSTER).verify, {**ROUNDS[0], "network": "other"}, "ETH-USD", max_age=60)
-        self.assertFails("malformed", Verifier(NETWORK, ROSTER).verify, {**ROUNDS[0], "pair": "BTC-USD"}, "BTC-USD", max_age=60)
-
     def test_quorum_option(self):
         self.assertFails("quorum", Verifier(NETWORK, ROSTER, quorum=4).verify, ROUNDS[0], "ETH-USD", max_age=60)
         Verifier(NETWORK, "quorum=3\n" + ROSTER, quorum=4).verify(ROUNDS[0], "ETH-USD", max_age=60)
-
-    def test_date_in_a_comment(self):
-        self.assertFails("roster", Verifier, NETWORK, VECTORS["proposer"] + " # until=2027-01-01T00:00:00Z")
 
     def test_path_as_the_roster(self):
         error = self.assertFails("roster", Verifier, NETWORK, "secret.txt")
@@ -139,8 +133,43 @@ def take(client, count, max_age=60, retry=0.01, **options):
         return [str(price.price) for price in islice(prices, count)]
 
 
+def to_reply(response):
+    """Convert a response of a shared exchange."""
+    body, then = response.get("body", ""), response.get("then", "end")
+    if then == "hang":
+        return "", ""
+    if then == "drop":
+        return "", None
+    headers = dict(response.get("headers", {}))
+    if then == "cut":
+        headers["Content-Length"] = len(body.encode()) + 1
+    lines = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+    text = f"HTTP/1.0 {response.get('status', 200)} Status\r\n{lines}\r\n{body}"
+    return text, {"end": None, "cut": None, "hold": "", "repeat": body}[then]
+
+
+def call_client(client, exchange):
+    """Yield the results of an exchange's call."""
+    def moment(field):  # not in UTC, so that the client has to convert it
+        return datetime.fromtimestamp(exchange[field] / 1000, timezone(timedelta(hours=1)))
+
+    pairs, max_age = exchange["pairs"], exchange["maxAgeMs"] / 1000
+    match exchange["call"]:
+        case "latest":
+            yield client.latest(pairs[0], max_age=max_age)
+        case "at":
+            yield client.at(pairs[0], moment("time"), max_age=max_age)
+        case "range":
+            yield from client.range(pairs[0], moment("from"), moment("to"))
+        case "stream":
+            yield from client.stream(pairs if len(pairs) > 1 else pairs[0], max_age=max_age, retry=0.01, idle_timeout=1)
+
+
+NOT_FOUND = reply('{"detail":"no price yet"}', 404)
+
+
 class MockNodeTest(OfflineTest):
-    def serve(self, latest=(reply('{"detail":"no price yet"}', 404),), stream=(), others=None, **options):
+    def serve(self, latest=(NOT_FOUND,), stream=(NOT_FOUND,), others=None, **options):
         """Start a mock node under a path prefix. Each request takes its route's next reply, and the last one repeats."""
         routes = {"/api/v1/prices/latest?pair=ETH-USD": list(latest), "/api/v1/stream?pair=ETH-USD": list(stream)}
         routes |= {f"/api/v1/{path}": list(replies) for path, replies in (others or {}).items()}
@@ -155,7 +184,7 @@ class MockNodeTest(OfflineTest):
                 requests.append((self.path.removeprefix("/api/v1/"), self.headers["Authorization"]))
                 if "stream" in self.path:
                     event_ids.append(self.headers["Last-Event-ID"])
-                replies = routes.get(self.path, [reply(status=404)])
+                replies = routes.get(self.path, [NOT_FOUND])
                 text, then = replies.pop(0) if len(replies) > 1 else replies[0]
                 with suppress(OSError):
                     self.wfile.write(text.encode())
@@ -170,90 +199,77 @@ class MockNodeTest(OfflineTest):
         self.addCleanup(done.set)
         return Client(f"http://127.0.0.1:{server.server_port}/api/", Verifier(NETWORK, ROSTER), **options), event_ids
 
+    def run_exchange(self, exchange):
+        """Make an exchange's call and check the result. Return the updates, the error and each stream's Last-Event-ID."""
+        want = {"prices": [], "error": None, "status": 0, "halted": False, "final": False, **exchange["want"]}
+        time.time.return_value = exchange["now"] / 1000
+        routes = {path: map(to_reply, responses) for path, responses in exchange["routes"].items()}
+        client, event_ids = self.serve(others=routes, timeout=0.3 if want["error"] == "connection" else 10)
+        stream_limit = len(want["prices"]) + (1 if want["error"] else 0)
+        updates, prices, error, got = [], [], None, {"error": None, "status": 0, "halted": False, "final": False}
+        try:
+            with closing(call_client(client, exchange)) as results:
+                for update in results:
+                    updates.append(update)
+                    if not isinstance(update, StalePair):
+                        prices.append(str(update.price))
+                    if exchange["call"] == "stream" and len(prices) == stream_limit:
+                        break
+        except GossipPriceError as caught:
+            error = caught
+            got.update(error=error.code, status=error.status, halted=error.halted)
+        if exchange["call"] == "at" and not error:
+            with warnings.catch_warnings(action="ignore", category=UserWarning):  # about an older node
+                got["final"] = updates[0].final
+        self.assertEqual({"prices": prices, **got}, want, error)
+        return updates, error, event_ids
+
+
+class ExchangeTest(MockNodeTest):
+    # What this client's error messages say, by exchange. Every halt must match HALT.
+    MESSAGES = {
+        "latest: an old row": NO_HALT,
+        "latest: a modified row during a halt": NO_HALT,
+        "latest: a modified old row during a halt": NO_HALT,
+        "stream: past rounds are skipped without verification, unless their time is invalid": "round_time",
+        "stream: no halt once the market has reopened": NO_HALT,
+        "stream: no halt once the node hangs": r"^(?!.*halt).*timed out",
+    }
+
+    def test_every_expected_message_belongs_to_an_exchange(self):
+        self.assertEqual(self.MESSAGES.keys() - EXCHANGES.keys(), set())
+
+    def test_exchanges(self):
+        for name, exchange in EXCHANGES.items():
+            with self.subTest(name):
+                updates, error, _ = self.run_exchange(exchange)
+                message = HALT if exchange["want"].get("halted") else self.MESSAGES.get(name)
+                if message:
+                    self.assertRegex(str(error), message)
+                if exchange["call"] == "at" and not error:
+                    price = updates[0]
+                    max_age = (exchange["maxAgeMs"] + exchange["now"] - exchange["time"]) / 1000
+                    self.assertEqual(Verifier(NETWORK, ROSTER).verify(price.row, price.pair, max_age=max_age), price)
+
 
 class ClientTest(MockNodeTest):
-    def test_latest_returns_the_signed_price(self):
-        client, _ = self.serve([latest(ROUNDS[1])])
-        self.assertEqual(client.latest("ETH-USD", max_age=60).price, Decimal("1.5"))
-
     def test_requests_have_a_user_agent(self):
         client, _ = self.serve([latest(ROUNDS[1])])
         client.latest("ETH-USD", max_age=60)
         self.assertEqual(self.user_agents, ["gossip-price-python"])
 
-    def test_latest_errors(self):
-        for name, code, response in [
-            ("modified row", "malformed", latest(MODIFIED)),
-            ("old row", "stale", latest(STALE)),
-            ("HTML", "malformed", reply("<html>")),
-            ("deep nesting", "malformed", reply("[" * 50_000)),
-            ("endless body", "malformed", reply(then="x" * 30_000)),
-            ("error status", "http", reply(status=503)),
-            ("no response", "connection", ("", "")),
-            ("slow headers", "connection", ("HTTP/1.0 200 OK\r\nServer: ", "x")),
-            ("slow body", "connection", reply(then=" ")),
-            ("truncated body", "connection", ("HTTP/1.0 200 OK\r\nContent-Length: 9\r\n\r\n{", None)),
-            ("dropped connection", "connection", ("", None)),
-        ]:
-            with self.subTest(name):
-                client, _ = self.serve([response], timeout=0.3 if code == "connection" else 10)
-                self.assertFails(code, client.latest, "ETH-USD", max_age=60)
+    def test_latest_times_out_during_slow_headers(self):
+        client, _ = self.serve([("HTTP/1.0 200 OK\r\nServer: ", "x")], timeout=0.3)
+        self.assertFails("connection", client.latest, "ETH-USD", max_age=60)
 
-    def test_latest_returns_a_fresh_price_during_a_halt(self) -> None:
-        client, _ = self.serve([halted(ROUNDS[1])])
-        self.assertEqual(client.latest("ETH-USD", max_age=60).price, Decimal("1.5"))
-
-    def test_latest_reports_a_halt(self) -> None:
-        for name, response, code, message in [
-            ("old row", halted(STALE), "stale", HALT),
-            ("no price", HALTED_WITHOUT_PRICE, "http", HALT),
-            ("modified row", halted(MODIFIED), "malformed", NO_HALT),
-            ("open market", latest(STALE), "stale", NO_HALT),
-        ]:
-            with self.subTest(name):
-                client, _ = self.serve([response])
-                self.assertRegex(str(self.assertFails(code, client.latest, "ETH-USD", max_age=60)), message)
-
-    def test_stream_reports_a_halt_that_lasts_until_it_gives_up(self) -> None:
-        keepalives = reply(then="id: 1\n\n")
-        for name, responses, stream, message in [
-            ("old row", [halted(STALE)], keepalives, HALT),
-            ("no price", [HALTED_WITHOUT_PRICE], keepalives, HALT),
-            ("halt after connecting", [latest(STALE), halted(STALE)], keepalives, HALT),
-            ("earlier disconnect", [halted(STALE)], reply(status=503), HALT),
-            ("reopened market", [halted(STALE), latest(STALE)], keepalives, NO_HALT),
-            ("node hangs", [halted(STALE), ("", "")], keepalives, r"^(?!.*halt).*timed out"),
-        ]:
-            with self.subTest(name):
-                client, _ = self.serve(responses, [stream])
-                self.assertRegex(str(self.assertFails("stale", take, client, 1, max_age=2)), message)
-
-    def test_stream_yields_each_round_once_and_in_order(self):
-        text = "".join(event(i, "certificate", row) for i, row in enumerate([STALE, ROUNDS[1], ROUNDS[1], ROUNDS[0]]))
-        text += ": comment\n\n" + event(4, "unknown", {}) + event(5, "stored", ROUNDS[2]).replace("\n", "\r\n")
-        client, _ = self.serve(stream=[reply(text, then="")])
-        self.assertEqual(take(client, 2), ["1.5", "2.5"])
-
-    def test_stream_resumes_after_the_last_complete_event(self):
-        client, event_ids = self.serve(stream=[
-            reply(event("a-1", "certificate", ROUNDS[0]) + event("a-2", "certificate", ROUNDS[1])[:-1]),
-            reply(status=502),
-            reply(": full\nretry: 2000"),
-            reply("id: a-3\n\n", then=""),
-            reply(event("a-4", "certificate", ROUNDS[2])),
-        ])
-        self.assertEqual(take(client, 2, idle_timeout=1), ["0.5", "2.5"])
+    def test_stream_sends_the_id_of_the_last_complete_event(self):
+        _, _, event_ids = self.run_exchange(EXCHANGES["stream: resuming after the last complete event"])
         self.assertEqual(event_ids, [None, "a-1", "a-1", "a-1", "a-3"])
 
-    def test_stream_gets_the_replayed_rounds_after_a_disconnect(self):
-        replay = reply("".join(event(n, "stored", ROUNDS[n]) for n in (2, 3, 4)))
-        client, _ = self.serve([latest(ROUNDS[0]), latest(ROUNDS[3])], [reply(event(1, "stored", ROUNDS[1])), replay])
-        self.assertEqual(take(client, 4), ["0.5", "1.5", "2.5", "3.5"])
-
-    def test_stream_fetches_the_latest_price_at_the_start_and_after_missed_events(self):
-        text = "id: 0\n\n" + event(1, "missed", {}) + event(2, "stored", ROUNDS[1]) + event(3, "stored", ROUNDS[4])
-        client, _ = self.serve([latest(ROUNDS[0]), reply(status=503), latest(ROUNDS[3])], [reply(text)])
-        self.assertEqual(take(client, 3), ["0.5", "3.5", "4.5"])
+    def test_stream_retries_a_failed_request_for_the_latest_price_before_it_reads_on(self):
+        exchange = deepcopy(EXCHANGES["stream: the latest price at the start and after missed events"])
+        exchange["routes"]["prices/latest?pair=ETH-USD"].insert(1, {"status": 503})
+        self.run_exchange(exchange)
 
     def test_stream_skips_a_row_that_expires_while_it_fetches_the_latest_price(self):
         def slow(*args, **kwargs):
@@ -264,28 +280,10 @@ class ClientTest(MockNodeTest):
         client.latest = slow
         self.assertEqual(take(client, 1), ["4.5"])
 
-    def test_stream_skips_past_rounds_without_verifying_them(self):
-        rows = [{**ROUNDS[0], "sign_data": []}, {**ROUNDS[1], "sign_data": []}, ROUNDS[2], {**ROUNDS[0], "round_time": "old"}]
-        text = event(0, "missed", {}) + "".join(event(i, "stored", row) for i, row in enumerate(rows, 1))
-        client, _ = self.serve([latest(ROUNDS[1])], [reply(text)])
-        self.assertEqual(take(client, 2), ["1.5", "2.5"])
-        self.assertIn("round_time", str(self.assertFails("malformed", take, client, 3)))
-
     def test_stream_backs_off_and_gives_up(self):
         client, event_ids = self.serve(stream=[reply(status=503)])
         self.assertIn("503", str(self.assertFails("stale", take, client, 1, max_age=1, retry=0.05)))
         self.assertIn(len(event_ids), range(2, 8))
-
-    def test_stream_errors(self):
-        for name, code, response in [
-            ("modified row", "malformed", reply(event(1, "certificate", MODIFIED))),
-            ("endless event", "malformed", reply(then="x" * 30_000)),
-            ("permanent error", "http", reply(status=404)),
-            ("keepalives without prices", "stale", reply(then="id: 1\n\n")),
-        ]:
-            with self.subTest(name):
-                client, _ = self.serve(stream=[response])
-                self.assertFails(code, take, client, 1, max_age=0.5 if code == "stale" else 60)
 
 
 BTC = SHARED["btcRounds"]
@@ -308,14 +306,16 @@ class FollowTest(MockNodeTest):
     def next(self, count=1):
         return ",".join(map(describe, islice(self.stream, count)))
 
-    def test_a_list_uses_one_connection(self):
-        for listed, want in [(OPEN, [LIST]), (reply(status=400), [LIST, "stream"]), (reply(status=414), [LIST, "stream"])]:
-            self.follow([*PAIRS, "ETH-USD"], listed=listed)
-            self.assertEqual(self.next(2), "0.5,0.25")
-            self.pushed += [{"pair": "SOL-USD"}, ROUNDS[2], ROUNDS[2], BTC[1], {**BTC[2], "price": "9"}]
-            self.assertEqual(self.next(2), "2.5,1.25")
-            self.assertFails("malformed", self.next)
-            self.assertEqual([path for path, _ in self.requests if "stream" in path], want)
+    def test_a_list_uses_one_connection_even_if_a_pair_is_listed_twice(self):
+        for name, want in [
+            ("several pairs on a filtered connection", [LIST]),
+            ("several pairs on an older node's whole stream", [LIST, "stream"]),
+            ("several pairs on the whole stream if the URL is too long", [LIST, "stream"]),
+        ]:
+            with self.subTest(name):
+                updates, _, _ = self.run_exchange({**EXCHANGES[f"stream: {name}"], "pairs": [*PAIRS, "ETH-USD"]})
+                self.assertEqual([path for path, _ in self.requests if "stream" in path], want)
+                self.assertEqual([update for update in updates if isinstance(update, StalePair)], [])
 
     def test_a_halted_pair_is_reported_once_and_resumes(self):
         self.follow(PAIRS, [halted(ROUNDS[0])], [latest(BTC[2])])
@@ -376,12 +376,10 @@ class FollowTest(MockNodeTest):
         self.assertEqual(self.next(), "4.5")
 
     def test_prices_arrive_before_the_last_one_expires_without_a_stream(self):
-        refused, closed = reply(status=429), reply("id: 0\n\n")
-        for replies in [refused], [closed, refused], [closed]:
-            with self.subTest(replies):
-                client, _ = self.serve(map(latest, ROUNDS), replies)
+        for name in "refused", "refused after a disconnect", "closed at once":
+            with self.subTest(name):
                 start = time.monotonic()
-                self.assertEqual(take(client, 5, max_age=20), ["0.5", "1.5", "2.5", "3.5", "4.5"])
+                self.run_exchange({**EXCHANGES[f"stream: {name}"], "maxAgeMs": 20_000})
                 self.assertLess(time.monotonic() - start, 10)
                 self.assertGreater(time.monotonic() - start, 0.6, "want at most 5 requests per second")
 
@@ -422,59 +420,18 @@ def second(n):
     return datetime.fromtimestamp(VECTORS["round"] + n, UTC)
 
 
-def page(rows, cursor=None, **fields):
-    return [reply(json.dumps({"prices": rows, "next": cursor, **fields}))]
-
-
 class RequestTest(MockNodeTest):
     RANGE = "prices?pair=ETH-USD&since=2027-01-15T08:00:01Z&until=2027-01-15T08:00:04Z&limit=100"
 
-    def read_range(self, pages):
-        client, _ = self.serve(others={self.RANGE + cursor: replies for cursor, replies in pages.items()})
-        return [str(price.price) for price in client.range("ETH-USD", second(0.5), second(3.5))]
-
-    def test_at_checks_the_round_and_its_age_against_the_requested_time(self):
-        rows = [ROUNDS[2], ROUNDS[3], ROUNDS[1], MODIFIED]
-        client, _ = self.serve(others={"prices/latest?pair=ETH-USD&at=2027-01-15T08:00:02Z": map(latest, rows)})
-        time.time.return_value += 86_400
-        when = datetime.fromisoformat("2027-01-15T09:00:02.5+01:00")
-        self.assertEqual(client.at("ETH-USD", when, max_age=1).price, Decimal("2.5"))
-        for code in "mismatch", "stale", "malformed":
-            self.assertFails(code, client.at, "ETH-USD", when, max_age=1)
-
-    def serve_case(self, case):
-        def to_reply(response):
-            return reply(status=response) if isinstance(response, int) else reply(json.dumps(response))
-
-        client, _ = self.serve(others={path: map(to_reply, responses) for path, responses in case["routes"].items()})
-        return client
-
     def test_reading_final_warns_if_the_node_has_no_such_field(self) -> None:
         responses = [{"proof": ROUNDS[3], "final": False}, {"proof": ROUNDS[3], "stored": True}]
-        client = self.serve_case({"routes": {"prices/latest?pair=ETH-USD&at=2027-01-15T08:00:03Z": responses}})
+        replies = [reply(json.dumps(response)) for response in responses]
+        client, _ = self.serve(others={"prices/latest?pair=ETH-USD&at=2027-01-15T08:00:03Z": replies})
         with warnings.catch_warnings(action="error"):
             self.assertIs(client.at("ETH-USD", second(3), max_age=60).final, False)
             result = client.at("ETH-USD", second(3), max_age=60)
         with self.assertWarnsRegex(UserWarning, "upgrade"):
             self.assertIs(result.final, False)
-
-    def test_at_returns_the_row_and_its_finality(self):
-        self.enterContext(warnings.catch_warnings(action="ignore", category=UserWarning))
-        for case in HISTORY["atCases"]:
-            with self.subTest(case["name"]):
-                time.time.return_value = second(case["now"]).timestamp()
-                result = self.serve_case(case).at("ETH-USD", second(3), max_age=60)
-                self.assertEqual((str(result.price), result.final), (case["price"], case["final"]))
-                self.assertEqual(Verifier(NETWORK, ROSTER).verify(result.row, "ETH-USD", max_age=60), result)
-
-    def test_range_is_complete_or_fails(self):
-        for case in HISTORY["rangeCases"]:
-            with self.subTest(case["name"]):
-                try:
-                    got = ",".join(map(describe, self.serve_case(case).range("ETH-USD", second(0.5), second(3.5))))
-                except GossipPriceError as error:
-                    got = error.code
-                self.assertEqual(got, case["want"])
 
     def test_range_lists_pending_prices_in_one_request_and_remembers_a_rejection_for_a_while(self) -> None:
         def count_requests() -> int:
@@ -482,28 +439,12 @@ class RequestTest(MockNodeTest):
             list(client.range("ETH-USD", second(1), second(4)))
             return len(self.requests)
 
-        rows = page([ROUNDS[3]])
+        rows = [reply(json.dumps({"prices": [ROUNDS[3]], "next": None}))]
         listed = [reply(status=503), reply(status=400), *rows]
         client, _ = self.serve(others={f"{self.RANGE}&pending=1": listed, self.RANGE: rows})
         self.assertEqual([count_requests() for _ in range(3)], [3, 3, 2])
         with mock.patch("time.monotonic", return_value=time.monotonic() + 3600):
             self.assertEqual([count_requests() for _ in range(2)], [1, 1])
-
-    def test_range_follows_the_cursor_through_large_and_empty_pages(self):
-        pages = {"": page([ROUNDS[3]] * 100, "a&b"), "&cursor=a%26b": page([], "c"), "&cursor=c": page([ROUNDS[2], ROUNDS[1]])}
-        self.assertEqual(self.read_range(pages), ["3.5", "2.5", "1.5"])
-
-    def test_range_errors(self):
-        for name, code, replies in [
-            ("modified row", "malformed", page([MODIFIED])),
-            ("earlier round", "mismatch", page([ROUNDS[0]])),
-            ("later round", "mismatch", page([ROUNDS[4]])),
-            ("wrong order", "mismatch", page(ROUNDS[1:3])),
-            ("omitted rows", "malformed", page([], junk=1)),
-            ("endless pages", "malformed", page([ROUNDS[1]], "a")),
-        ]:
-            with self.subTest(name):
-                self.assertFails(code, self.read_range, {"": replies, "&cursor=a": replies})
 
     def test_headers_reach_the_node_but_no_redirect_target_or_error(self):
         failures = {

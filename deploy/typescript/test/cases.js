@@ -1,7 +1,6 @@
-// Rows and rosters with their expected results. The tests check them against this package and the Go verifier.
-// Run as a script, this file prints them as JSON for the tests of the Python example.
+// Rows and rosters with their expected results. They test the TypeScript, Python and Go clients, and `gossip-price verify`.
+// After a change, run `node test/export-cases.js`.
 import { readFileSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { N, SigningKey, TypedDataEncoder, Wallet, concat, id, keccak256, parseUnits, recoverAddress, toBeHex } from 'ethers'
 
 export const vectors = JSON.parse(readFileSync(new URL('../../../consensus/testdata/vectors.json', import.meta.url), 'utf8'))
@@ -182,7 +181,3 @@ export const cases = [
   ...list(rows, (name, row) => ({ name: `row: ${name}`, roster, row: typeof row === 'string' ? row : JSON.stringify(row) })),
   ...list(rosters, (name, roster) => ({ name: `roster: ${name}`, roster, row: text })),
 ]
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  console.log(JSON.stringify({ network, now, roster, rounds, btcRounds, staleRow, cases }))
-}

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { btcRounds, rounds, sign, vectors } from './cases.js'
 import { LATEST, json, limit, mockNode, options } from './mock.js'
+import { exchangeNamed, runExchange, serveExchange } from './runner.js'
 
 const PAIRS = ['ETH-USD', 'BTC-USD']
 const [ETH, BTC] = PAIRS.map((pair) => LATEST + pair)
@@ -27,27 +28,17 @@ async function follow(t, pairs, routes) {
   return node
 }
 
-for (const [name, routes, want] of [
-  ['one filtered connection', {}, [LIST]],
-  ["an older node's whole stream", { [LIST]: [json({}, 400)] }, [LIST, '/v1/stream']],
-  ['the whole stream if the URL is too long', { [LIST]: [json({}, 414)] }, [LIST, '/v1/stream']],
+for (const [name, want] of [
+  ['several pairs on a filtered connection', [LIST]],
+  ["several pairs on an older node's whole stream", [LIST, '/v1/stream']],
+  ['several pairs on the whole stream if the URL is too long', [LIST, '/v1/stream']],
 ]) {
-  test(`a list of pairs uses ${name}`, limit, async (t) => {
-    const node = await follow(t, [...PAIRS, 'ETH-USD'], routes)
-    assert.equal(await node.next(2), '0.5,0.25')
-    node.push(sign({ pair: 'SOL-USD' }), rounds[2], rounds[2], btcRounds[1], { ...btcRounds[2], price: '9' })
-    assert.equal(await node.next(2), '2.5,1.25')
-    await assert.rejects(node.next(), { code: 'malformed' })
-    assert.deepEqual(node.requests.map(({ url }) => url).filter((url) => url.includes('stream')), want)
+  test(`one connection serves ${name}, even if a pair is listed twice`, limit, async (t) => {
+    const { requests, notices } = await runExchange(t, { ...exchangeNamed(`stream: ${name}`), pairs: [...PAIRS, 'ETH-USD'] })
+    assert.deepEqual(requests.map(({ url }) => url).filter((url) => url.includes('stream')), want)
+    assert.deepEqual(notices, [])
   })
 }
-
-test("a stream of one pair rejects another pair's row", limit, async (t) => {
-  const node = await follow(t, 'ETH-USD', {})
-  await node.next()
-  node.push(btcRounds[1])
-  await assert.rejects(node.next(), { code: 'mismatch' })
-})
 
 test('a halted pair is reported once and resumes, and the stream fails when all are stale', limit, async (t) => {
   const node = await follow(t, PAIRS, { [ETH]: latest(rounds[0], true), [BTC]: latest(btcRounds[2]) })
@@ -110,18 +101,15 @@ test('a slow consumer gets a fresh price although requests fail and events were 
   assert.equal(await node.next(), '4.5')
 })
 
-const thenRefused = () => [(response) => response.end('id: 0\n\n'), json({}, 429)]
-
-for (const [name, handlers] of [
-  ['refused', [json({}, 429)]],
-  ['refused after a disconnect', thenRefused()],
-  ['closed at once', [(response) => response.end('id: 0\n\n')]],
-]) {
-  test(`prices arrive before the last one expires if the stream is ${name}`, limit, async (t) => {
-    const node = await follow(t, 'ETH-USD', { '/v1/stream?pair=ETH-USD': handlers, [ETH]: rounds.flatMap((row) => latest(row)) })
-    assert.equal(await node.next(5), '0.5,1.5,2.5,3.5,4.5')
+for (const name of ['refused', 'refused after a disconnect', 'closed at once']) {
+  test(`the last polled price expires if the stream is ${name}`, limit, async (t) => {
+    const exchange = exchangeNamed(`stream: ${name}`)
+    const node = await serveExchange(t, exchange)
+    const stream = node.client.stream('ETH-USD', options)
+    t.after(() => stream.return())
+    for (const price of exchange.want.prices) assert.equal((await stream.next()).value.price, price)
     node.now += FIRST_EXPIRES + 4000
-    await assert.rejects(node.next(), { code: 'stale' })
+    await assert.rejects(stream.next(), { code: 'stale' })
   })
 }
 
@@ -136,7 +124,7 @@ test('a refused stream neither backs off nor floods the node while it finds new 
 
 test('a refused stream survives one market opening as the other closes', limit, async (t) => {
   const node = await follow(t, PAIRS, {
-    [LIST]: thenRefused(),
+    [LIST]: [(response) => response.end('id: 0\n\n'), json({}, 429)],
     [ETH]: [json({ halted: true }, 404), ...latest(rounds[4])],
     [BTC]: latest(btcRounds[0], true),
   })

@@ -19,6 +19,16 @@ const live = { skip: !url && 'run scripts/clients.sh', timeout: 90_000 }
 const devnet = url && { url, network: 'devnet', roster: readFileSync(rosterPath, 'utf8') }
 const temporaryDirectory = () => mkdtempSync(join(tmpdir(), 'gossip-price-'))
 
+// The command checks neither the pair nor the age. It also reads the number formats of exports, and parses a roster as
+// a node does, which is less strict about dates.
+const ONLY_THE_COMMAND_ACCEPTS = [
+  'row: other pair',
+  'row: price with a leading zero',
+  'roster: date in a comment',
+  'roster: until twice',
+  'roster: date without a time',
+]
+
 test('the Go verifier agrees on every case', live, (t) => {
   const directory = temporaryDirectory()
   t.after(() => rmSync(directory, { recursive: true }))
@@ -27,8 +37,7 @@ test('the Go verifier agrees on every case', live, (t) => {
     writeFileSync(path, roster)
     const { status } = spawnSync(binary, ['verify', '--signers', path, '--network', network], { input: row, timeout: 20_000 })
     assert.notEqual(status, null, name)
-    // The command checks neither the pair nor the age, and it also reads the number formats of exports.
-    const lenient = ['stale', 'future'].includes(want) || ['row: other pair', 'row: price with a leading zero'].includes(name)
+    const lenient = ['stale', 'future'].includes(want) || ONLY_THE_COMMAND_ACCEPTS.includes(name)
     return (status === 0) !== (want === 'ok' || lenient)
   })
   assert.deepEqual(disagreements.map(({ name }) => name), [])

@@ -11,13 +11,13 @@ export const LATEST = '/v1/prices/latest?pair='
 
 /** Each request takes its URL's next handler in `routes`, and the last one repeats. Other streams send what is pushed. */
 export async function mockNode(t, routes = {}, clientOptions = {}) {
-  const node = { now, routes, requests: [] }
+  const node = { now, routes, requests: [], hasDefaultStream: true }
   t.mock.method(Date, 'now', () => node.now)
   const server = createServer((request, response) => {
     node.requests.push(request)
     const handlers = routes[request.url]
     if (handlers) return (handlers.length > 1 ? handlers.shift() : handlers[0])(response)
-    if (!request.url.startsWith('/v1/stream')) return json({ detail: 'no price yet' }, 404)(response)
+    if (!node.hasDefaultStream || !request.url.startsWith('/v1/stream')) return json({ detail: 'no price yet' }, 404)(response)
     response.write('id: 0\n\n')
     node.push = (...rows) => response.write(rows.map((row) => `event: stored\ndata: ${JSON.stringify(row)}\n\n`).join(''))
   })

@@ -3,36 +3,12 @@ import { test } from 'node:test'
 import { inspect } from 'node:util'
 import { Client, Verifier } from '../dist/index.js'
 import { btcRounds, network, now, roster, rounds, sign, vectors } from './cases.js'
-import { atCases, rangeCases } from './history-cases.js'
 import { LATEST, collect, json, limit, mockNode, options } from './mock.js'
 
 const ETH = `${LATEST}ETH-USD`
 const second = (n) => new Date((vectors.round + n) * 1000) // rounds[n] starts then
 const RANGE = '/v1/prices?pair=ETH-USD&since=2027-01-15T08:00:01Z&until=2027-01-15T08:00:04Z&limit=100'
 const range = (client) => collect(client.range('ETH-USD', { from: second(0.5), to: second(3.5) }))
-
-test('at checks the round and its age against the requested time', limit, async (t) => {
-  const rows = [rounds[2], rounds[3], rounds[1], { ...rounds[2], price: '9' }]
-  const node = await mockNode(t, { [`${ETH}&at=2027-01-15T08:00:02Z`]: rows.map((proof) => json({ proof })) })
-  node.now += 86_400_000
-  const at = () => node.client.at('ETH-USD', second(2.5), { maxAgeMs: 1000 })
-  assert.equal((await at()).price, '2.5')
-  for (const code of ['mismatch', 'stale', 'malformed']) await assert.rejects(at(), { code })
-})
-
-const handlersOf = (routes) => Object.fromEntries(Object.entries(routes).map(([path, responses]) =>
-  [`/v1/${path}`, responses.map((response) => (typeof response === 'number' ? json({}, response) : json(response)))]))
-
-for (const { name, routes, now, price, final } of atCases) {
-  test(`at returns the row and its finality: ${name}`, limit, async (t) => {
-    const node = await mockNode(t, handlersOf(routes))
-    node.now = second(now).getTime()
-    t.mock.method(console, 'warn', () => {})
-    const result = await node.client.at('ETH-USD', second(3), options)
-    assert.deepEqual([result.price, result.final], [price, final])
-    assert.deepEqual(new Verifier({ network, roster }).verify(result.row, 'ETH-USD', options), result)
-  })
-}
 
 test('reading final warns once if the node has no such field', limit, async (t) => {
   const { mock } = t.mock.method(console, 'warn', () => {})
@@ -44,13 +20,6 @@ test('reading final warns once if the node has no such field', limit, async (t) 
   assert.match(mock.calls[0].arguments[0], /127\.0\.0\.1.*upgrade/)
 })
 
-for (const { name, routes, want } of rangeCases) {
-  test(`range is complete or fails: ${name}`, limit, async (t) => {
-    const { client } = await mockNode(t, handlersOf(routes))
-    assert.equal(await range(client).then((prices) => prices.map(({ price }) => price).join(), ({ code }) => code), want)
-  })
-}
-
 test('range lists pending prices in one request, and remembers a rejection for a while', limit, async (t) => {
   const page = json({ prices: [rounds[3]], next: null })
   const { client, requests } = await mockNode(t, { [`${RANGE}&pending=1`]: [json({}, 503), json({}, 400), page], [RANGE]: [page] })
@@ -59,15 +28,6 @@ test('range lists pending prices in one request, and remembers a rejection for a
   const later = performance.now() + 3_600_000
   t.mock.method(performance, 'now', () => later)
   assert.deepEqual([await countRequests(), await countRequests()], [1, 1])
-})
-
-test('range follows the cursor through large and empty pages', limit, async (t) => {
-  const { client } = await mockNode(t, {
-    [RANGE]: [json({ prices: Array(100).fill(rounds[3]), next: 'a&b' })],
-    [`${RANGE}&cursor=a%26b`]: [json({ prices: [], next: 'c' })],
-    [`${RANGE}&cursor=c`]: [json({ prices: [rounds[2], rounds[1]], next: null })],
-  })
-  assert.deepEqual((await range(client)).map(({ price }) => price), ['3.5', '2.5', '1.5'])
 })
 
 for (const [name, hidden] of [['lets the event loop run', false], ['waits for no timer in a hidden tab', true]]) {
@@ -82,21 +42,6 @@ for (const [name, hidden] of [['lets the event loop run', false], ['waits for no
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100) // blocks for 100 ms
     await prices.next()
     assert.equal(timer.mock.callCount(), hidden ? 0 : 1)
-  })
-}
-
-for (const [name, page, code] of [
-  ['a modified row', { prices: [{ ...rounds[2], price: '9' }] }, 'malformed'],
-  ['an earlier round', { prices: [rounds[0]] }, 'mismatch'],
-  ['a later round', { prices: [rounds[4]] }, 'mismatch'],
-  ['the wrong order', { prices: [rounds[1], rounds[2]] }, 'mismatch'],
-  ['omitted rows', { prices: [], junk: 1 }, 'malformed'],
-  ['endless pages', { prices: [rounds[1]], next: 'a' }, 'malformed'],
-]) {
-  test(`range rejects ${name}`, limit, async (t) => {
-    const handlers = [json({ next: null, ...page })]
-    const { client } = await mockNode(t, { [RANGE]: handlers, [`${RANGE}&cursor=a`]: handlers })
-    await assert.rejects(range(client), { code })
   })
 }
 

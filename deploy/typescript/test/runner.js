@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { GossipPriceError } from '../dist/index.js'
 import { exchanges } from './exchanges.js'
-import { json, mockNode } from './mock.js'
+import { mockNode } from './mock.js'
 
 /** Returns a copy of an exchange, for a test that checks more than its result. */
 export function exchangeNamed(name) {
@@ -25,14 +25,15 @@ const handlerOf = ({ status = 200, headers = {}, body = '', then = 'end' }) => (
   }
 }
 
-/** Starts a mock node with an exchange's routes and clock. A test may add responses that are handlers. */
+/** Starts a mock node with an exchange's routes and clock. */
 export async function serveExchange(t, { routes, now, want }) {
-  const handlers = { '/v1/stream': [json({ detail: 'no price yet' }, 404)] } // replaces the mock's default stream
+  const handlers = {}
   for (const [path, responses] of Object.entries(routes)) {
-    handlers[`/v1/${path}`] = responses.map((response) => (typeof response === 'function' ? response : handlerOf(response)))
+    handlers[`/v1/${path}`] = responses.map(handlerOf)
   }
   const node = await mockNode(t, handlers, { timeoutMs: want.error === 'connection' ? 300 : undefined })
   node.now = now
+  node.hasDefaultStream = false
   return node
 }
 
@@ -45,17 +46,22 @@ async function* callClient(client, { call, pairs, maxAgeMs, time, from, to }) {
   else yield* pairs.length === 1 ? client.stream(pair, options) : client.streamMany(pairs, options)
 }
 
-/** Makes an exchange's call and checks the result. It returns the prices, the error and the node's requests. */
+/**
+ * Makes an exchange's call and checks the result. It returns the prices, the notices of stale pairs, the error and
+ * the node's requests.
+ */
 export async function runExchange(t, exchange) {
   const want = { prices: [], error: undefined, status: 0, halted: false, final: false, ...exchange.want }
   const { client, requests } = await serveExchange(t, exchange)
   t.mock.method(console, 'warn', () => {}) // reading `final` warns about an older node
   const streamLimit = want.prices.length + (want.error ? 1 : 0)
   const prices = []
+  const notices = []
   let error
   try {
     for await (const update of callClient(client, exchange)) {
-      if (!update.error) prices.push(update)
+      if (update.error) notices.push(update)
+      else prices.push(update)
       if (exchange.call === 'stream' && prices.length === streamLimit) break
     }
   } catch (caught) {
@@ -70,5 +76,5 @@ export async function runExchange(t, exchange) {
     final: exchange.call === 'at' && !error ? prices[0].final : false,
   }
   assert.deepEqual(got, want, `got ${JSON.stringify(got)}, want ${JSON.stringify(want)}\n${error ?? ''}`)
-  return { prices, error, requests }
+  return { prices, notices, error, requests }
 }

@@ -32,23 +32,15 @@ test('the vectors yield exact prices and only signed fields', () => {
   })
 })
 
-test('a row cannot be relabeled for another network or pair', () => {
-  const row = vectors.rows[1]
-  const other = new Verifier({ network: 'other', roster })
-  assert.throws(() => other.verify({ ...row, network: 'other' }, row.pair, fresh), { code: 'malformed' })
-  const verifier = new Verifier({ network, roster })
-  assert.throws(() => verifier.verify({ ...row, pair: 'BTC-USD' }, 'BTC-USD', fresh), { code: 'malformed' })
-})
-
 test('the quorum option applies only without a quorum line', () => {
   const verify = (roster) => new Verifier({ network, roster, quorum: 4 }).verify(vectors.rows[1], 'ETH-USD', fresh)
   assert.throws(() => verify(roster), { code: 'quorum' })
   verify(`quorum=3\n${roster}`)
 })
 
-test('ambiguous dates in a roster are rejected', () => {
-  const [address, date] = [vectors.proposer, '2027-01-01T00:00:00Z']
-  for (const roster of [`${address} # until=${date}`, `${address} until=${date} until=${date}`, `${address} from=2027-01-01`]) {
+test('the error for an ambiguous date names its line', () => {
+  for (const name of ['roster: date in a comment', 'roster: until twice', 'roster: date without a time']) {
+    const { roster } = cases.find((other) => other.name === name)
     assert.throws(() => new Verifier({ network, roster }), { code: 'roster', message: /^roster line 1: / })
   }
 })
