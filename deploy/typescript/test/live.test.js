@@ -19,8 +19,8 @@ const live = { skip: !url && 'run scripts/clients.sh', timeout: 90_000 }
 const devnet = url && { url, network: 'devnet', roster: readFileSync(rosterPath, 'utf8') }
 const temporaryDirectory = () => mkdtempSync(join(tmpdir(), 'gossip-price-'))
 
-// The command checks neither the pair nor the age. It also reads the number formats of exports, and parses a roster as
-// a node does, which is less strict about dates.
+// The command checks neither the pair nor the age. It also reads the number formats of exports, and is less strict
+// about dates in a roster.
 const ONLY_THE_COMMAND_ACCEPTS = [
   'row: other pair',
   'row: price with a leading zero',
