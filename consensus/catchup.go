@@ -145,7 +145,7 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 	r.Attestations = slices.DeleteFunc(r.Attestations, func(a Attestation) bool {
 		return !term.Has(a.Signer)
 	})
-	if len(r.Attestations) < term.Quorum {
+	if !HasQuorum(r.Attestations, term) {
 		return nil, ignored("certificate is not signed by a quorum")
 	}
 	// Rule 7.2: the certificate must cover at least one pair in GP_PAIRS.

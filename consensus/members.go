@@ -88,10 +88,13 @@ func (p *Policy) MostObservers() int {
 }
 
 // HasQuorum reports whether the signers of the attestations include a quorum of the term's members. It does
-// not verify signatures.
+// not verify signatures. A quorum below 1 is never reached, except in an open network, where it counts as 1.
 func HasQuorum(attestations []Attestation, term roster.Term) bool {
-	return countMembers(attestations, term.Has) >= term.Quorum
+	return !isQuorumMissing(term) && countMembers(attestations, term.Has) >= max(1, term.Quorum)
 }
+
+// isQuorumMissing reports whether a term restricts who may sign, but doesn't say how many must.
+func isQuorumMissing(term roster.Term) bool { return term.Quorum < 1 && !term.Open }
 
 func countMembers(attestations []Attestation, member func(signing.Address) bool) (count int) {
 	for _, a := range attestations {

@@ -65,9 +65,10 @@ func (r *Row) Round() Round { return Round(r.RoundTime.Unix()) }
 func (r *Row) Root() signing.Digest { return signing.RootOf(r.ID, r.Proof) }
 
 // Verifier verifies rows using only their proofs and signatures. It caches valid signatures, because all rows
-// from one certificate share them. It is safe for concurrent use.
+// from one certificate share them. It is safe for concurrent use. Create one with [Policy.Verifier] or [NewVerifier].
 type Verifier struct {
-	in func(Round) (member func(signing.Address) bool, quorum int)
+	// in returns the members and the quorum of a round, or an error if the caller left either out.
+	in func(Round) (member func(signing.Address) bool, quorum int, err error)
 
 	last  atomic.Pointer[namedDomain] // of the previous row
 	mu    sync.Mutex
@@ -93,30 +94,60 @@ const (
 )
 
 // Verifier returns a Verifier that checks each row against the members and quorum of its round. Set Dated, or
-// Roster and Quorum, because a policy without members accepts any key. The Verifier ignores p.Network, so compare
-// each row's Network with the one that you expect.
+// Roster and Quorum. A policy without members is an open network, and accepts any key. One with members but no
+// quorum rejects every row. The Verifier ignores p.Network, so compare each row's Network with the one that you expect.
 func (p *Policy) Verifier() *Verifier {
-	in := func(round Round) (func(signing.Address) bool, int) {
-		term := p.In(round)
-		return term.Has, term.Quorum
+	in := func(round Round) (func(signing.Address) bool, int, error) {
+		members := p.Members()
+		if members == nil {
+			return nil, 0, errors.New("no roster in Policy.Dated: check the error from roster.Open or roster.Parse")
+		}
+		term := members.At(round.Start())
+		if isQuorumMissing(term) {
+			fix := "set Policy.Quorum to the network's quorum"
+			if p.Dated != nil {
+				fix = "add a quorum= line to it, or pass the network's quorum to roster.Open, roster.Parse or roster.Plain"
+			}
+			return nil, 0, fmt.Errorf("the roster has a quorum of %d, want at least 1: %s", term.Quorum, fix)
+		}
+		return term.Has, term.Quorum, nil
 	}
 	return &Verifier{in: in, cache: map[cachedSignature]bool{}}
 }
 
 // NewVerifier returns a Verifier that uses the same members and quorum for every round. Concurrent calls to Verify
 // call member concurrently.
+//
+// With a quorum below 1, it rejects every row, unless the network is open. It takes a network for open if member
+// accepts even the zero Address, for which nobody has a key.
 func NewVerifier(member func(signing.Address) bool, quorum int) *Verifier {
-	in := func(Round) (func(signing.Address) bool, int) { return member, quorum }
+	in := func(Round) (func(signing.Address) bool, int, error) {
+		switch {
+		case member == nil:
+			return nil, 0, errors.New("the member function is nil: pass one to NewVerifier")
+		case quorum < 1 && !member(signing.Address{}):
+			return nil, 0, fmt.Errorf("the quorum is %d, want at least 1: pass the network's quorum to NewVerifier", quorum)
+		}
+		return member, quorum, nil
+	}
 	return &Verifier{in: in, cache: map[cachedSignature]bool{}}
 }
 
 // Verify checks that a row is valid (rule 8.1): its ID is the digest of its contents, its signers are sorted
 // and unique, every signature is valid for the Merkle root computed from the ID and proof, and the signers
-// include a quorum of members.
+// include a quorum of members. It doesn't check the row's network, pair or age.
 //
-// The error wraps global.ErrQuorum if the only problem is that too few signers are members. Otherwise it
-// wraps global.ErrMalformed or global.ErrSignature.
+// The error wraps global.ErrUsage if the Verifier is missing its roster or its quorum, whatever the row. It wraps
+// global.ErrQuorum if the only problem is that too few signers are members. Otherwise it wraps global.ErrMalformed
+// or global.ErrSignature.
 func (v *Verifier) Verify(r *Row) error {
+	if v.in == nil {
+		return fmt.Errorf("%w: the Verifier has no roster: create it with Policy.Verifier or NewVerifier", global.ErrUsage)
+	}
+	member, quorum, err := v.in(r.Round())
+	if err != nil {
+		return fmt.Errorf("%w: %w", global.ErrUsage, err)
+	}
 	domain := v.domain(r.Network)
 	if err := r.verifyID(domain); err != nil {
 		return err
@@ -124,7 +155,7 @@ func (v *Verifier) Verify(r *Row) error {
 	if err := v.verifySignatures(domain, r); err != nil {
 		return err
 	}
-	member, quorum := v.in(r.Round())
+	quorum = max(1, quorum) // an open network needs no quorum, but a price still needs a signer
 	if members := countMembers(r.SignData, member); members < quorum {
 		return fmt.Errorf("%w: %d of the signers are members, want %d", global.ErrQuorum, members, quorum)
 	}

@@ -33,7 +33,7 @@ var (
 	ErrSchema = errors.New("unusable schema")
 	// ErrInUse is returned when another process has locked the node's journal.
 	ErrInUse = errors.New("in use by another process")
-	// ErrUsage is returned when a command, or a function that implements one, is given invalid arguments.
+	// ErrUsage is returned when a command or a function is given invalid arguments.
 	ErrUsage = errors.New("usage error")
 )
 

@@ -32,7 +32,8 @@ type File struct {
 }
 
 // Open reads a roster file and checks that nodes can use it: it must end with a newline and pass Check.
-// quorum applies to all rounds unless the roster sets its own. A File does not need to be closed.
+// quorum applies to all rounds unless the roster sets its own. With 0, no price verifies unless it does.
+// A File does not need to be closed.
 func Open(path string, quorum int, now time.Time) (*File, error) {
 	f := &File{path: path, quorum: quorum}
 	if err := f.adopt(readFile(path), now); err != nil {
@@ -41,8 +42,13 @@ func Open(path string, quorum int, now time.Time) (*File, error) {
 	return f, nil
 }
 
-// Current returns the most recent valid roster.
-func (f *File) Current() *Roster { return f.current.Load() }
+// Current returns the most recent valid roster. It returns nil for the nil File that a failed Open returns.
+func (f *File) Current() *Roster {
+	if f == nil {
+		return nil
+	}
+	return f.current.Load()
+}
 
 // Err returns the reason why the file's latest content could not be loaded, or nil.
 func (f *File) Err() error {

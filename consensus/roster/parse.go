@@ -16,8 +16,8 @@ import (
 // maxAddresses is the maximum number of addresses in a roster.
 const maxAddresses = 100_000
 
-// Parse parses a roster. quorum applies to all rounds unless the roster sets its own. Errors include the line
-// number and quote the offending word, unless it may be a secret.
+// Parse parses a roster. quorum applies to all rounds unless the roster sets its own. With 0, no price verifies
+// unless it does. Errors include the line number and quote the offending word, unless it may be a secret.
 func Parse(in io.Reader, quorum int) (*Roster, error) {
 	var p parser
 	if err := p.read(in, func(line) {}); err != nil {
