@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -62,12 +63,16 @@ func loadEnvironment(ctx context.Context, cfg config.Config, parts Parts) (envir
 	}, nil
 }
 
-// Policy returns the consensus policy that the settings define. If cfg names a roster file, it must come from
-// config.Load, which reads that file. Otherwise the policy has no members, and accepts any key.
+// Policy returns the consensus policy that the settings define. If they have no roster, it accepts any key.
+//
+// If cfg only names a roster file, as it does after config.Parse, Policy reads the file. If that fails, the policy
+// accepts no key. To get the error, use config.Load or roster.Open.
 func Policy(cfg config.Config) consensus.Policy {
 	var dated roster.Source // avoid a non-nil interface that holds a nil pointer
 	if cfg.Roster != nil {
 		dated = cfg.Roster
+	} else if cfg.SignersFile != "" && len(cfg.Signers) == 0 {
+		dated = readRosterOrNobody(cfg)
 	}
 	return consensus.Policy{
 		Network:            cfg.Network,
@@ -83,6 +88,24 @@ func Policy(cfg config.Config) consensus.Policy {
 		Heartbeat:          cfg.Heartbeat,
 		Dated:              dated,
 	}
+}
+
+func readRosterOrNobody(cfg config.Config) *roster.Roster {
+	file, err := roster.Open(cfg.SignersFile, cfg.MinimumSignerCount, time.Now())
+	if err != nil {
+		// An empty list would be an open network, and nobody has the key of the zero address.
+		return roster.Plain([]signing.Address{{}}, cfg.MinimumSignerCount)
+	}
+	return file.Current()
+}
+
+// checkQuorum rejects members without a quorum, which only a Config that a program filled in can have.
+func (e *environment) checkQuorum() error {
+	if term := e.policy.Members().At(e.now()); term.Quorum < 1 && !term.Open {
+		return fmt.Errorf("%w: the roster has a quorum of %d, want at least 1: set Config.MinimumSignerCount, "+
+			"or add a quorum= line to the roster", config.ErrInvalid, term.Quorum)
+	}
+	return nil
 }
 
 // Address returns the node's signer address.

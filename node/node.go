@@ -89,8 +89,8 @@ type Node struct {
 }
 
 // New opens a gossip node's journal, database and libp2p host. Call Run to start the node. Errors wrap
-// global.ErrInUse, global.ErrSchema, or an error from the key file, the roster file, the journal, the
-// database or libp2p.
+// global.ErrInUse, global.ErrSchema, config.ErrInvalid if the roster has no quorum, or an error from the key file,
+// the roster file, the journal, the database or libp2p.
 func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 	opened := newCloser(parts.Host)
 	n, err := assemble(ctx, cfg, parts, opened)
@@ -116,6 +116,9 @@ func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *closer) (*Node, error) {
 	env, err := loadEnvironment(ctx, cfg, parts)
 	if err != nil {
+		return nil, err
+	}
+	if err := env.checkQuorum(); err != nil {
 		return nil, err
 	}
 	stores, err := openStores(ctx, env, parts.Prices, opened)
