@@ -149,10 +149,14 @@ func (p *parser) parseConfig(r *raw) Config {
 // checkMissing reports variables that are empty but must not be treated as unset.
 func (p *parser) checkMissing(r *raw) {
 	p.require(&r.DataDir, "this user has no home directory: want an absolute path")
+	p.rejectLoneNewline(&r.NetworkKey, &r.Signers, &r.PrivateKey, &r.RemoteKey, &r.DatabaseURL)
+}
 
-	// An env file never yields a lone newline, but 'echo $MISSPELLED >secret' does. Treating that as unset
-	// would make the node open its network, generate a new key or write to a different database.
-	for _, v := range []*variable{&r.NetworkKey, &r.Signers, &r.PrivateKey, &r.RemoteKey, &r.DatabaseURL} {
+// rejectLoneNewline reports variables that contain only a newline. An env file never yields one, but
+// 'echo $MISSPELLED >secret' does. Treating that as unset would make the node open its network, generate a new key or
+// write to a different database.
+func (p *parser) rejectLoneNewline(variables ...*variable) {
+	for _, v := range variables {
 		if strings.Contains(v.untrimmed, "\n") {
 			p.require(v, "contains only a newline, as if an empty secret was saved: set a value or unset the variable")
 		}
@@ -214,7 +218,8 @@ func Validate(settings map[string]string) error {
 // Parse returns the defaults, overridden by the given GP_ settings. Its error has the same form as Load's.
 //
 // It reads no GP_ variable and no file. Pass secrets themselves, because it ignores names such as GP_NETWORKKEY_FILE.
-// A node reads its roster file when it starts, but for a feeds file, call [Config.ReadFeeds].
+// An empty value counts as unset, and without GP_SIGNERS anyone can sign. A node reads its roster file when it starts,
+// but for a feeds file, call [Config.ReadFeeds].
 func Parse(settings map[string]string) (Config, error) {
 	var r raw
 	var p parser
@@ -224,6 +229,7 @@ func Parse(settings map[string]string) (Config, error) {
 	}
 	r.fillDefaults()
 	c := p.parseConfig(&r)
+	p.rejectLoneNewline(&r.NetworkKey, &r.Signers)
 	p.checkRelations(&r, &c)
 	c.warnings = p.warnings
 	return c, p.err()
