@@ -142,15 +142,26 @@ clone_clients() {
   git clone -q "file://$tmp/origin.git" "$tmp/clone"
 }
 
+# run_install runs a guide's commands that install the package, and checks its version: run_install COMMANDS
+run_install() {
+  # set -e ignores a failure before &&, so chain the lines too.
+  npm_config_loglevel=warn bash -c "$(sed '$!s/$/ \&\&/' <<<"$1")" >"$tmp/install.log" ||
+    die "installing the package failed: $(cat "$tmp/install.log")"
+  cmp deploy/typescript/package.json "$tmp/price-demo/node_modules/gossip-price/package.json" ||
+    die "these commands didn't install the current package: $1"
+}
+
 # install_package follows the guide: it builds the tarball and installs it into $tmp/price-demo. It starts from a
 # clone, because npm can't install a subdirectory of a git URL.
 install_package() {
   say "npm pack and npm install"
   cd "$tmp/clone"
-  local_block docs/guides/clients.md 'mkdir -p' >"$tmp/install.sh"
-  # set -e ignores a failure before &&, so chain the lines too.
-  npm_config_loglevel=warn bash -c "$(sed '$!s/$/ \&\&/' "$tmp/install.sh")" >"$tmp/install.log" ||
-    die "installing the package failed: $(cat "$tmp/install.log")"
+  run_install "$(released_examples 79194bf 'mkdir -p')" # every release since 294d75b has these commands
+  rm -r "$tmp/price-demo"
+  run_install "$(local_block docs/guides/clients.md 'mkdir -p')"
+  # The released READMEs run npm pack without a destination, as the guide just did, and install this file.
+  cmp deploy/typescript/gossip-price-0.1.0.tgz "$tmp/price-demo/gossip-price-client.tgz" ||
+    die "npm pack didn't copy the tarball to gossip-price-0.1.0.tgz"
 }
 
 check_typescript() {

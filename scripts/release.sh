@@ -170,7 +170,7 @@ pack_client() (
   npm ci --ignore-scripts --no-audit --no-fund --loglevel warn
   [[ $2 != v* ]] || npm version --no-git-tag-version --allow-same-version "$2"
   npm pack --loglevel warn
-  mv gossip-price-*.tgz "$OLDPWD/dist/gossip-price-client.tgz"
+  mv "gossip-price-$(node -p 'require("./package.json").version').tgz" "$OLDPWD/dist/gossip-price-client.tgz"
 ) >&2
 
 # python_version converts a tag to a version that pip accepts: v1.2.3 to 1.2.3, v1.2.3-rc.1 to 1.2.3rc1, and any
