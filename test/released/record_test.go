@@ -76,6 +76,7 @@ func TestRecordRelease(t *testing.T) { //nolint:paralleltest // it depends on ro
 			}
 			if release.since(eighthRelease) {
 				step("unsettled", (*recorder).unsettled)
+				step("clients", (*recorder).clients)
 			}
 		})
 	}
