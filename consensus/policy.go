@@ -21,15 +21,15 @@ const (
 )
 
 // Policy contains the settings that determine which prices are signed. All nodes in a network must agree on
-// them.
+// them. The zero Policy is an open network, in which any key can sign a price.
 type Policy struct {
 	Network      string            // GP_NETWORK
 	Pairs        []price.Pair      // GP_PAIRS, sorted and unique
 	Roster       []signing.Address // GP_SIGNERS as a plain list, sorted and unique; empty in an open network
 	Interval     time.Duration     // GP_FETCHPRICEINTERVAL, whole seconds
 	Quorum       int               // GP_MINIMUMSIGNERCOUNT, 1 to MaxSigners; read it through [Policy.In]
-	MaxDeviation uint64            // GP_MAXDEVIATION, in parts per million
-	ClockSkew    time.Duration     // GP_CLOCKSKEW
+	MaxDeviation uint64            // GP_MAXDEVIATION, in parts per million; 0 allows no deviation
+	ClockSkew    time.Duration     // GP_CLOCKSKEW; 0 allows no skew
 
 	// QuorumTolerance is GP_QUORUMTOLERANCE, in parts per million, or 0 if that is unset. Read it through
 	// [Policy.AgreementLimit].

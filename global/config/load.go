@@ -217,9 +217,9 @@ func Validate(settings map[string]string) error {
 
 // Parse returns the defaults, overridden by the given GP_ settings. Its error has the same form as Load's.
 //
-// It reads no GP_ variable and no file. Pass secrets themselves, because it ignores names such as GP_NETWORKKEY_FILE.
-// An empty value counts as unset, and without GP_SIGNERS anyone can sign. A node reads its roster file when it starts,
-// but for a feeds file, call [Config.ReadFeeds].
+// It reads no GP_ variable and no file. Pass secrets themselves, because it ignores names such as GP_NETWORKKEY_FILE,
+// and the node would run without that key. An empty value counts as unset, and without a roster anyone can sign.
+// A node reads its roster file when it starts, but for a feeds file, call [Config.ReadFeeds].
 func Parse(settings map[string]string) (Config, error) {
 	var r raw
 	var p parser

@@ -9,7 +9,7 @@ import (
 type Quote struct {
 	Pair  Pair
 	Price Price // zero if the sources gave no usable price; Sources has the reasons
-	// At is when the source's response was received, in UTC.
+	// At is when the source's response was received, in UTC. If it is zero, the node publishes no observation.
 	At time.Time
 	// Recorded is true if the source reports that it is replaying recorded prices.
 	Recorded bool

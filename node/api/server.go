@@ -36,7 +36,7 @@ const (
 
 // Options configures a Server. Addr and Log are required.
 type Options struct {
-	Addr    string // HOST:PORT
+	Addr    string // HOST:PORT; an empty HOST means all interfaces
 	Version string // program version
 	Log     *slog.Logger
 	Origins []string // allowed CORS origins (GP_APIORIGINS); "*" allows all
