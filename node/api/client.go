@@ -15,14 +15,15 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 	"unicode/utf8"
 
 	fastjson "github.com/go-json-experiment/json/v1"
+	"golang.org/x/net/http/httpproxy"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/node/internal/nodehttp"
 )
 
 const (
@@ -40,8 +41,8 @@ const (
 	bytesPerValue = 32
 )
 
-// Client is an HTTP client for a node's API. It verifies nothing: the package comment shows how to. It is safe for
-// concurrent use.
+// Client is an HTTP client for a node's API. It verifies nothing, so read prices with
+// [github.com/gossip-price/gossip-price/node/client] instead. It is safe for concurrent use.
 type Client struct {
 	base string
 	http http.Client
@@ -60,6 +61,15 @@ func NewClient(base string) *Client {
 			Transport: newTransport(base),
 		},
 	}
+}
+
+func newTransport(base string) http.RoundTripper {
+	node, err := url.Parse(base)
+	if err != nil {
+		node = new(url.URL) // each request reports the invalid URL
+	}
+	proxy, _ := httpproxy.FromEnvironment().ProxyFunc()(node)
+	return nodehttp.NewTransport(node, proxy)
 }
 
 var errRedirect = errors.New("redirects")
@@ -184,11 +194,11 @@ func (c *Client) get(ctx context.Context, path string, query url.Values, result 
 
 // decode decodes a JSON body of at most limit bytes. The number of commas bounds the length of its arrays.
 func decode(body io.Reader, limit int, result any, unmarshal unmarshaler) error {
-	data, err := io.ReadAll(io.LimitReader(body, int64(limit)+1))
-	if err != nil {
-		return err
-	} else if values := limit / bytesPerValue; len(data) > limit || bytes.Count(data, []byte(",")) > values {
+	data, err := nodehttp.ReadBody(body, limit)
+	if values := limit / bytesPerValue; errors.Is(err, nodehttp.ErrTooLarge) || bytes.Count(data, []byte(",")) > values {
 		return fmt.Errorf("too large: a node sends at most %d KiB and %d values; check the URL", limit>>10, values)
+	} else if err != nil {
+		return err
 	} else if !utf8.Valid(data) { // each invalid byte would decode to three
 		return errors.New("invalid UTF-8; check the URL")
 	}
@@ -210,30 +220,13 @@ func (c *Client) sendRequest(ctx context.Context, via *http.Client, target strin
 
 // explainFailure converts a transport error to a message that suggests a fix.
 func (c *Client) explainFailure(ctx context.Context, err error) error {
-	var network net.Error
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, errRedirect):
 		return fmt.Errorf("the node at %s %w", c.URL(), errors.Unwrap(err))
-	case c.missingPort():
-		return fmt.Errorf("cannot reach a node at %s: %w; the URL has no port (nodes use 9000 by default)",
-			c.URL(), errors.Unwrap(err))
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("cannot reach a node at %s: connection refused; start the node or check the URL", c.URL())
-	case errors.As(err, &network) && network.Timeout():
-		return fmt.Errorf("the node at %s did not respond within %s; check its log", c.URL(), c.http.Timeout)
 	}
-	if wrapper := new(url.Error); errors.As(err, &wrapper) {
-		err = wrapper.Err // the message already includes the URL
-	}
-	return fmt.Errorf("cannot reach a node at %s: %w; start the node or check the URL", c.URL(), err)
-}
-
-// missingPort reports whether the URL implicitly uses port 80, which is correct only behind a proxy.
-func (c *Client) missingPort() bool {
-	u, err := url.Parse(c.base)
-	return err == nil && u.Scheme == "http" && u.Port() == ""
+	return nodehttp.Explain(err, c.URL(), c.http.Timeout)
 }
 
 // maxSilence is the idle timeout for a stream. A node sends a line at least every 15 s.

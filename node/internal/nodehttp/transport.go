@@ -1,4 +1,4 @@
-package api
+package nodehttp
 
 import (
 	"context"
@@ -11,29 +11,27 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/net/http/httpproxy"
-
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// headStart is how long one route may take to connect before the other is tried too.
-const headStart = 2 * time.Second
+const (
+	// headStart is how long one route may take to connect before the other is tried too.
+	headStart = 2 * time.Second
+	// handshakeTimeout is needed because a handshake outlives a canceled request.
+	handshakeTimeout = 45 * time.Second
+)
 
-// newTransport returns the transport for the node at base.
-func newTransport(base string) http.RoundTripper {
+// NewTransport returns the transport for a node, which keeps no idle connections. proxy is the environment's proxy
+// for that node, or nil. Only an https node is reached through it, because the proxy could read a plain request.
+func NewTransport(node, proxy *url.URL) http.RoundTripper {
 	through := func(proxy *url.URL) http.RoundTripper {
 		return &http.Transport{
 			Proxy: http.ProxyURL(proxy), DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10,
-			TLSHandshakeTimeout: maxSilence, // a handshake outlives a canceled request
+			TLSHandshakeTimeout: handshakeTimeout,
 		}
 	}
 	direct := through(nil)
-	node, err := url.Parse(base)
-	if err != nil || node.Scheme != "https" {
-		return direct
-	}
-	proxy, _ := httpproxy.FromEnvironment().ProxyFunc()(node)
-	if proxy == nil {
+	if node.Scheme != "https" || proxy == nil {
 		return direct
 	}
 	return &eitherRoute{routes: [2]http.RoundTripper{direct, through(proxy)}}

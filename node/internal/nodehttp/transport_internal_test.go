@@ -1,4 +1,4 @@
-package api
+package nodehttp
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -38,9 +39,9 @@ func startProxy(t *testing.T, target string, tunnels *atomic.Int32) string {
 	return proxy.URL
 }
 
-func TestClientUsesProxyOnlyWithoutDirectRoute(t *testing.T) {
+func TestTransportUsesProxyOnlyWithoutDirectRoute(t *testing.T) {
 	skip.UnlessSlow(t)
-	t.Setenv("NO_PROXY", "none.invalid")
+	t.Parallel()
 	node := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		fmt.Fprint(w, "{}")
@@ -53,18 +54,18 @@ func TestClientUsesProxyOnlyWithoutDirectRoute(t *testing.T) {
 	for _, test := range []struct {
 		direct, target string
 		dials, tunnels int32
-		err            string
+		want           string
 	}{
-		{"open", address, 2, 0, "<nil>"},
-		{"refused", address, 1, 2, "<nil>"},
-		{"dropped", address, 1, 2, "<nil>"},
+		{"open", address, 2, 0, "200"},
+		{"refused", address, 1, 2, "200"},
+		{"dropped", address, 1, 2, "200"},
 		{"refused", blockPage.Listener.Addr().String(), 2, 2, "404"},
 		{"refused", "", 2, 2, "connection refused; through HTTPS_PROXY: Forbidden"},
 	} {
 		var dials, tunnels atomic.Int32
-		t.Setenv("HTTPS_PROXY", startProxy(t, test.target, &tunnels))
-		client := NewClient("https://example.com") // the name in the test server's certificate
-		either, _ := client.http.Transport.(*eitherRoute)
+		proxy, _ := url.Parse(startProxy(t, test.target, &tunnels))
+		name := &url.URL{Scheme: "https", Host: "example.com"} // as in the test server's certificate
+		either, _ := NewTransport(name, proxy).(*eitherRoute)
 		direct, _ := either.routes[0].(*http.Transport)
 		proxied, _ := either.routes[1].(*http.Transport)
 		direct.TLSClientConfig, proxied.TLSClientConfig = trusting.TLSClientConfig, trusting.TLSClientConfig
@@ -79,12 +80,23 @@ func TestClientUsesProxyOnlyWithoutDirectRoute(t *testing.T) {
 			return nil, syscall.ECONNREFUSED
 		}
 		for range 2 {
-			if err := client.Get(t.Context(), "/", nil, new(any)); !strings.Contains(fmt.Sprint(err), test.err) {
-				t.Errorf("%+v: got error %v", test, err)
+			if got := statusOrError(t, either, name); !strings.Contains(got, test.want) {
+				t.Errorf("%+v: got %s", test, got)
 			}
 		}
 		if dials.Load() != test.dials || tunnels.Load() != test.tunnels {
 			t.Errorf("%+v: got %d direct dials and %d tunnels", test, dials.Load(), tunnels.Load())
 		}
 	}
+}
+
+func statusOrError(t *testing.T, transport http.RoundTripper, node *url.URL) string {
+	t.Helper()
+	request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, node.String(), http.NoBody)
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return err.Error()
+	}
+	defer response.Body.Close()
+	return response.Status
 }
