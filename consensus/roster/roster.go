@@ -8,6 +8,9 @@
 //	0xB1f061E9F239251CF65E20413d78620d66dB53c5                             # node4
 //	0xD36cECE2a88965E1Ea7A998D9bB1D561f4E72e3D from=2026-12-24T12:00:00Z   # node5
 //
+// [github.com/gossip-price/gossip-price/node/client] takes the file's content, so most applications don't need this
+// package.
+//
 // [Open] reads the file, and [File.Watch] reloads it when it changes. [Parse] reads a roster from anywhere else. To
 // verify prices, use either result as the Dated field of a [github.com/gossip-price/gossip-price/consensus.Policy].
 // [Roster.At] looks up a round's members.
@@ -291,7 +294,7 @@ const (
 )
 
 // Check returns an error if nodes can't use the roster from now on. Past periods need not be able to reach
-// their quorum.
+// their quorum. If the only problem is that a current or future period can't, the error wraps global.ErrQuorum.
 func (r *Roster) Check(now time.Time) error {
 	if len(r.members) > maxNodeLines || len(r.dates) > maxDates {
 		return fmt.Errorf("too large: %d member lines and %d dates, want at most %d and %d",
@@ -314,8 +317,9 @@ func (r *Roster) Check(now time.Time) error {
 		if i > 0 {
 			when = "from " + global.RFC3339(p.From)
 		}
-		return fmt.Errorf("%s the quorum is %d, but the roster has %s: add members or lower the quorum",
-			when, p.Quorum, global.Plural(len(p.Members), "member"))
+		// %.0w wraps the sentinel without printing it.
+		return fmt.Errorf("%s the quorum is %d, but the roster has %s: add members or lower the quorum%.0w",
+			when, p.Quorum, global.Plural(len(p.Members), "member"), global.ErrQuorum)
 	}
 	return nil
 }

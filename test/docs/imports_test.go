@@ -79,7 +79,10 @@ func allowedImports() map[string][]string {
 		"node/api": {
 			"consensus", "consensus/signing", "consensus/store", "node/health", "node/history", "node/members",
 			"consensus/roster", "node/internal/faultlog", "node/internal/rostercheck", "node/internal/summary",
+			"node/internal/nodehttp",
 		},
+		"node/client":            {"consensus", "consensus/roster", "consensus/signing", "node/internal/nodehttp"},
+		"node/internal/nodehttp": {},
 		"node/dashboard": {
 			"node/internal/agreement", "node/internal/checkname", "node/internal/faultlog", "node/internal/margin",
 			"node/internal/summary",

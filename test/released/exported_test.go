@@ -26,6 +26,7 @@ var notPublic = regexp.MustCompile(`^(test|docs)/|(^|/)internal(/|$)`)
 // forApplications lists the packages that applications are meant to use. The other public packages are implementation.
 var forApplications = []string{
 	"consensus", "consensus/roster", "consensus/signing", "global/config", "global/price", "node", "node/api",
+	"node/client",
 }
 
 // isForApplications reports whether a line of the list belongs to a package for applications.

@@ -1,0 +1,198 @@
+package client
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global"
+)
+
+const (
+	idleTimeout   = 30 * time.Second // a node sends a keepalive every 15 seconds
+	firstRetry    = 2 * time.Second
+	maxRetry      = 30 * time.Second
+	pollPerPair   = 200 * time.Millisecond // half the request rate that the bundled nginx file allows
+	maxListLength = 7500                   // bytes of pairs in a URL; nodes and nginx accept 8 KiB
+)
+
+// backoff returns the delay before a retry. It doubles with each earlier failure, and has jitter.
+func backoff(failures int) time.Duration {
+	delay := firstRetry
+	for ; failures > 0 && delay < maxRetry; failures-- {
+		delay = min(2*delay, maxRetry)
+	}
+	return delay - rand.N(delay/2)
+}
+
+// A message is what a subscription tells its follower.
+type message struct {
+	kind messageKind
+	row  []byte // for rowArrived; unverified, and possibly for another pair
+	err  error  // for ended
+}
+
+type messageKind int
+
+const (
+	rowArrived   messageKind = iota
+	eventsMissed             // the node may have prices that the stream won't send
+	attemptEnded             // a connection has failed or closed without a row, so the follower has to poll
+	ended                    // retrying can't help
+)
+
+// subscription is a connection to /v1/stream that reconnects and resumes.
+type subscription struct {
+	node     endpoint
+	pairs    []string
+	messages chan message
+	failures atomic.Int32 // connection attempts since the last price, which the follower may get by polling
+
+	lastID       string // of the last complete event
+	startsAfresh bool   // the current connection doesn't resume from lastID, and has had no event yet
+	hadRow       bool   // the current connection has had a row
+}
+
+// run sends messages until ctx is done, or until an error that isn't an outage.
+func (s *subscription) run(ctx context.Context) {
+	var nextPoll time.Time
+	for {
+		start := time.Now()
+		s.startsAfresh, s.hadRow = s.lastID == "", false
+		if err := s.receive(ctx); err != nil && !isOutage(err) {
+			s.send(ctx, message{kind: ended, err: err})
+			return
+		}
+		if s.hadRow || time.Since(start) > maxRetry {
+			s.failures.Store(0)
+		}
+		// A stream that worked gets a chance to resume, because the latest price would supersede the replayed ones.
+		if !s.hadRow && !time.Now().Before(nextPoll) {
+			nextPoll = time.Now().Add(time.Duration(len(s.pairs)) * pollPerPair)
+			s.send(ctx, message{kind: attemptEnded})
+		}
+		if !global.Wait(ctx, backoff(int(s.failures.Add(1))-1)) {
+			return
+		}
+	}
+}
+
+func (s *subscription) send(ctx context.Context, m message) {
+	select {
+	case s.messages <- m:
+	case <-ctx.Done():
+	}
+}
+
+// receive reads one connection until it closes or falls silent. Neither is an error.
+func (s *subscription) receive(ctx context.Context) error {
+	connection, hangUp := context.WithCancel(ctx)
+	defer hangUp()
+	silence := time.AfterFunc(s.node.http.Timeout, hangUp)
+	defer silence.Stop()
+	response, err := s.connect(connection)
+	if errors.Is(err, context.Canceled) { // the node hangs, or ctx is done, which run notices
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }()
+
+	events := newEventReader(response.Body)
+	for {
+		silence.Reset(idleTimeout)
+		e, err := events.next()
+		silence.Stop() // waiting for a slow caller isn't the node's silence
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		s.handle(ctx, e)
+	}
+}
+
+// connect requests only the wanted pairs if it can, and otherwise all of them.
+func (s *subscription) connect(ctx context.Context) (*http.Response, error) {
+	node := s.node
+	node.http.Timeout = 0
+	if s.lastID != "" {
+		node.header = node.header.Clone()
+		node.header.Set("Last-Event-ID", s.lastID)
+	}
+	list := strings.Join(s.pairs, ",")
+	if len(s.pairs) == 1 {
+		return node.get(ctx, "stream?pair="+list)
+	}
+	if len(list) <= maxListLength {
+		response, err := node.get(ctx, "stream?pairs="+list)
+		isOlderNode := HTTPStatus(err) == http.StatusBadRequest || HTTPStatus(err) == http.StatusRequestURITooLong
+		if !isOlderNode {
+			return response, err
+		}
+	}
+	return node.get(ctx, "stream")
+}
+
+var validID = regexp.MustCompile(`^[!-~]{1,128}$`)
+
+// handle passes an event on. It ignores unknown types, which a later release may add.
+func (s *subscription) handle(ctx context.Context, e event) {
+	// A connection without an ID doesn't send the prices from before it began.
+	if s.startsAfresh || e.kind == "missed" {
+		s.send(ctx, message{kind: eventsMissed})
+	}
+	s.startsAfresh = false
+	if e.kind == "certificate" || e.kind == "stored" {
+		s.hadRow = true
+		s.send(ctx, message{kind: rowArrived, row: []byte(e.data)})
+	}
+	if validID.MatchString(e.id) {
+		s.lastID = e.id
+	}
+}
+
+// event is a Server-Sent Event (HTML standard, section 9.2). A keepalive has only an ID.
+type event struct{ id, kind, data string }
+
+type eventReader struct{ lines *bufio.Scanner }
+
+func newEventReader(body io.Reader) eventReader {
+	lines := bufio.NewScanner(body)
+	lines.Buffer(nil, maxMessage)
+	return eventReader{lines}
+}
+
+// next returns the next complete event, or io.EOF once the connection has closed or broken.
+func (r eventReader) next() (event, error) {
+	var e event
+	size := 0
+	for size <= maxMessage && r.lines.Scan() {
+		line := r.lines.Text()
+		if line == "" {
+			return e, nil
+		}
+		size += len(line)
+		name, value, _ := strings.Cut(line, ":")
+		value = strings.TrimPrefix(value, " ")
+		switch name {
+		case "id":
+			e.id = value
+		case "event":
+			e.kind = value
+		case "data":
+			e.data += value + "\n"
+		}
+	}
+	if size > maxMessage || errors.Is(r.lines.Err(), bufio.ErrTooLong) {
+		return event{}, errorf(ErrMalformed, "an event is longer than %d KiB: check the URL", maxMessage>>10)
+	}
+	return event{}, io.EOF
+}
