@@ -1,10 +1,15 @@
 package main
 
 import (
+	"encoding/json"
+	"errors"
+	"math"
 	"strings"
 	"testing"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/client"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -30,21 +35,31 @@ func malformed() []string {
 	return []string{"0x", "0X12", cut, validAddress + "0", validAddress + ",", cut + "g", cut + "e"}
 }
 
+// verify checks a row of any age against the roster that the command's arguments describe.
+func verify(row consensus.Row, quorum int, args ...string) error {
+	roster, err := readRoster(args)
+	if err != nil {
+		return err
+	}
+	verifier, err := client.NewVerifier(client.Config{Network: "acme", Roster: roster, Quorum: quorum, MaxAge: math.MaxInt64})
+	if err != nil {
+		return err
+	}
+	data, _ := json.Marshal(row)
+	_, err = verifier.Verify(data, "ETH-USD")
+	return err
+}
+
 func TestVerifierAcceptsAddressesInAnyCase(t *testing.T) {
 	t.Parallel()
 	network := storetest.FixedNetwork(t, "acme", 3, 3)
 	row := network.Certify(t, 60, 3000).Row("acme", "ETH-USD")
 	for name, args := range spellings(network.Roster) {
-		verifier, err := newVerifier(args, 3)
-		if err == nil {
-			err = verifier.Verify(&row)
-		}
-		if err != nil {
+		if err := verify(row, 3, args...); err != nil {
 			t.Errorf("%s: got %v, want the row to verify", name, err)
 		}
-		verifier, err = newVerifier([]string{args[0], args[1], validAddress}, 3)
-		if err != nil || verifier.Verify(&row) == nil {
-			t.Errorf("%s: want a row with a non-member's signature to fail verification (setup error: %v)", name, err)
+		if err := verify(row, 3, args[0], args[1], validAddress); !errors.Is(err, client.ErrQuorum) {
+			t.Errorf("%s: got %v, want a non-member's signature not to count", name, err)
 		}
 	}
 }
@@ -53,9 +68,9 @@ func TestVerifierRejectsMalformedAddress(t *testing.T) {
 	t.Parallel()
 	for _, wrong := range malformed() {
 		for _, args := range [][]string{{wrong}, {validAddress, wrong}} {
-			_, err := newVerifier(args, 1)
+			_, err := readRoster(args)
 			if err == nil || !strings.Contains(err.Error(), `"`+wrong+`" is not an address`) {
-				t.Errorf("newVerifier(%q): got error %v, want one that names %q", args, err, wrong)
+				t.Errorf("readRoster(%q): got error %v, want one that names %q", args, err, wrong)
 			}
 		}
 	}

@@ -33,14 +33,10 @@ quorum=4 from=1970-01-01T01:06:00+01:00
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	verifier, err := newVerifier([]string{path}, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
 	byMinute := map[consensus.Round]bool{1: false, 2: true, 3: true, 4: false, 5: true, 6: false}
 	for minute, valid := range byMinute {
 		row := network.Certify(t, 60*minute, 3000).Row("acme", "ETH-USD")
-		if err := verifier.Verify(&row); (err == nil) != valid {
+		if err := verify(row, 1, path); (err == nil) != valid {
 			t.Errorf("Go, minute %d: got error %v, want valid = %t", minute, err, valid)
 		}
 		line, err := json.Marshal(row)
@@ -53,8 +49,8 @@ quorum=4 from=1970-01-01T01:06:00+01:00
 			t.Errorf("JavaScript, minute %d: got error %v, want valid = %t\n%s", minute, err, valid, out)
 		}
 	}
-	if _, err := newVerifier(strings.Fields(text), 1); err == nil {
-		t.Error("newVerifier accepted a roster file's words as arguments, want an error")
+	if _, err := readRoster(strings.Fields(text)); err == nil {
+		t.Error("readRoster accepted a roster file's words as arguments, want an error")
 	}
 }
 

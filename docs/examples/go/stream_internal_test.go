@@ -1,90 +1,88 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
-	"fmt"
+	"errors"
+	"io"
 	"log"
-	"math"
 	"net/http"
-	"net/http/httptest"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/node/client"
+	"github.com/gossip-price/gossip-price/test/message"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-func TestFollowPrintsOnlyNewerVerifiedPrices(t *testing.T) {
-	t.Parallel()
-	network := storetest.FixedNetwork(t, "acme", 3, 3)
-	verifier, err := newVerifier(spellings(network.Roster)["0x checksum"], 3)
+// streams is a transport that responds to each request for the stream with the next rows. The last ones repeat.
+type streams [][]consensus.Row
+
+func (s *streams) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path != "/v1/stream" {
+		return &http.Response{StatusCode: http.StatusNotFound, Body: http.NoBody}, nil
+	}
+	var events strings.Builder
+	for _, row := range (*s)[0] {
+		data, _ := json.Marshal(row)
+		events.WriteString("event: stored\ndata: " + string(data) + "\n\n")
+	}
+	if len(*s) > 1 {
+		*s = (*s)[1:]
+	}
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(events.String()))}, nil
+}
+
+// run follows a node for ten minutes, and returns what the command printed and logged.
+func run(t *testing.T, members *storetest.Network, network string, node streams) (printed, logged string, err error) {
+	t.Helper()
+	roster, err := readRoster(spellings(members.Roster)["0x checksum"])
 	if err != nil {
 		t.Fatal(err)
 	}
-	encode := func(row consensus.Row) string {
-		text, err := json.Marshal(row)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(text)
+	c, err := client.New("http://node.invalid:9000", client.Config{
+		Network: network, Roster: roster, MaxAge: 2 * time.Minute, HTTPClient: &http.Client{Transport: &node},
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
-	first := encode(network.Certify(t, 60, 3000).Row("acme", "ETH-USD"))
-	second := encode(network.Certify(t, 120, 4000).Row("acme", "ETH-USD"))
-	forged := strings.Replace(second, "ETH-USD", "BTC-USD", 1)
-	event := func(name, data string) string { return "event: " + name + "\ndata: " + data + "\n\n" }
-	missed := event("missed", `{"ask":"/v1/prices"}`)
-
-	tests := []struct {
-		name, stream string
-		latest       string // empty if the node has no latest price
-		want         []string
-		wantError    bool
-	}{
-		{name: "missed", stream: missed + event("certificate", second), latest: first, want: []string{"3000", "4000"}},
-		{name: "missed without a latest price", stream: missed + event("stored", second), want: []string{"4000"}},
-		{name: "out of order", stream: event("certificate", second) + event("stored", first), want: []string{"4000"}},
-		{name: "unknown type", stream: event("other", "{}") + event("certificate", first), want: []string{"3000"}},
-		{name: "forged row", stream: event("certificate", forged), wantError: true},
-	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			t.Parallel()
-			var out strings.Builder
-			url := serveNode(t, test.stream, test.latest)
-			r := reader{
-				url: url, pair: "ETH-USD", network: "acme", maxAge: math.MaxInt64, verifier: verifier,
-				out: &out, log: log.New(t.Output(), "", 0),
-			}
-			if err := r.follow(); (err != nil) != test.wantError {
-				t.Errorf("got error %v, want an error = %t", err, test.wantError)
-			}
-			var got []string
-			for _, match := range regexp.MustCompile(`ETH-USD (\d+)`).FindAllStringSubmatch(out.String(), -1) {
-				got = append(got, match[1])
-			}
-			if !slices.Equal(got, test.want) {
-				t.Errorf("printed the prices %v, want %v", got, test.want)
-			}
-		})
-	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer time.AfterFunc(10*time.Minute, cancel).Stop()
+	var out, logs strings.Builder
+	err = follow(ctx, c, "ETH-USD", &out, log.New(&logs, "", 0))
+	return out.String(), logs.String(), err
 }
 
-// serveNode starts a server with a fixed event stream and latest row, and returns its URL.
-func serveNode(t *testing.T, stream, latest string) string {
-	t.Helper()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Connection", "close") // closing one test's server also closes the others' idle connections
-		switch {
-		case r.URL.Path == "/v1/stream":
-			fmt.Fprint(w, stream)
-		case r.URL.Path == "/v1/prices/latest" && latest != "":
-			fmt.Fprintf(w, `{"proof":%s}`, latest)
-		default:
-			http.NotFound(w, r)
+func TestFollowOutlastsAForgedRowAndReportsExpiry(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		members, now := storetest.FixedNetwork(t, "acme", 3, 3), consensus.Round(time.Now().Unix())
+		first := members.Certify(t, now-60, 3000).Row("acme", "ETH-USD")
+		second := members.Certify(t, now, 4000).Row("acme", "ETH-USD")
+		forged := second
+		forged.Price = first.Price
+		printed, logged, err := run(t, members, "acme", streams{{first, forged}, {first, second}})
+		if lines := strings.Split(strings.TrimSpace(printed), "\n"); len(lines) != 2 ||
+			!message.Mentions(lines[0], "ETH-USD 3000.01, observed…ago") || !message.Mentions(lines[1], "ETH-USD 4000.01, observed…ago") {
+			t.Errorf("printed %q, want 3000.01 and then 4000.01", printed)
 		}
-	}))
-	t.Cleanup(server.Close)
-	return server.URL
+		if !strings.Contains(logged, "id does not match") || !strings.Contains(logged, "stale") || !errors.Is(err, context.Canceled) {
+			t.Errorf("logged %q and returned %v, want the forgery and the expiry logged, and no early end", logged, err)
+		}
+	})
+}
+
+func TestWrongNetworkEndsTheRun(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		members := storetest.FixedNetwork(t, "acme", 3, 3)
+		row := members.Certify(t, consensus.Round(time.Now().Unix()), 3000).Row("acme", "ETH-USD")
+		printed, _, err := run(t, members, "other", streams{{row}})
+		if printed != "" || !errors.Is(err, client.ErrMismatch) || !message.Mentions(err.Error(), `"acme"…"other"`) {
+			t.Errorf("printed %q and returned %v, want only an error that names both networks", printed, err)
+		}
+	})
 }
