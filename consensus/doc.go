@@ -1,4 +1,5 @@
-// Package consensus verifies signed prices, offline and without trusting their source.
+// Package consensus verifies signed prices, offline and without trusting their source. Most applications should use
+// [github.com/gossip-price/gossip-price/node/client] instead, which also checks a price's network, pair and age.
 //
 // A [Row] is one price with its signatures. It decodes from JSON: an element of "prices" in a node's /v1/prices,
 // the "proof" in /v1/prices/latest, or Postgres's row_to_json. A [Verifier] checks that a quorum of the round's
@@ -20,8 +21,7 @@
 //	}
 //
 // [roster.Open] reads the members from the network's roster file. For many rows, reuse the Verifier, which caches
-// signatures. It doesn't check that a price is recent, so compare row.Round().Start() with the clock. To get rows
-// from a node, use [github.com/gossip-price/gossip-price/node/api].
+// signatures. It doesn't check that a price is recent, so compare row.Round().Start() with the clock.
 //
 // # The protocol
 //

@@ -2,7 +2,7 @@
 // for text, formatting, files and waiting. It has no state and imports no other package of this module.
 //
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
-// [github.com/gossip-price/gossip-price/node/api].
+// [github.com/gossip-price/gossip-price/node/client].
 package global
 
 import (

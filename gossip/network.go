@@ -2,7 +2,7 @@
 // of prices and signer addresses.
 //
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
-// [github.com/gossip-price/gossip-price/node/api].
+// [github.com/gossip-price/gossip-price/node/client].
 //
 // To use it, call NewHost, New and Network.Run. After Run returns, call Network.Close and then close the
 // host.

@@ -2,7 +2,7 @@
 // creates the database role for nodes (see package grants).
 //
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
-// [github.com/gossip-price/gossip-price/node/api].
+// [github.com/gossip-price/gossip-price/node/client].
 //
 // Migrations are additive. Except for the conversions that Options requests, an existing object is never
 // dropped or altered. If it differs from schema.hcl, that is a warning, or an error if it endangers the nodes' rows.

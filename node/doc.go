@@ -1,5 +1,5 @@
 // Package node runs a gossip-price node inside your program, for example to sign prices that only your program knows.
-// To read prices from a node that runs elsewhere, use [github.com/gossip-price/gossip-price/node/api] instead.
+// To read prices from a node that runs elsewhere, use [github.com/gossip-price/gossip-price/node/client] instead.
 //
 // [Serve] runs a node and its HTTP API until ctx is canceled. It takes the settings from [config.Load] or
 // [config.Parse], and its dependencies as [Parts]:

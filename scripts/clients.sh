@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Lints, type-checks and tests the TypeScript and Python clients. It also installs them outside the checkout, and
-# runs their guide against a devnet.
+# Lints, type-checks and tests the TypeScript and Python clients. It also installs them and the Go client outside the
+# checkout, and runs their guide against a devnet.
 # usage: scripts/clients.sh
 #
 # It needs Go, Chromium, Node.js and Python 3.11. The package supports Node.js 20 and later, but these checks also
@@ -309,8 +309,32 @@ check_released_programs() {
   stop "$example"
 }
 
-check_go() {
+# check_go_module follows the guide in a new module, which gets this one from the checkout instead of the internet.
+check_go_module() {
+  local module
+  module=$(go list -C "$ROOT" -m)
   say "Go: the guide"
+  mkdir "$tmp/go-demo"
+  cd "$tmp/go-demo"
+  local_block docs/guides/clients.md 'go mod init' |
+    sed "s|^go get $module/.*|go mod edit -require=$module@v0.0.0 -replace='$module=$ROOT'|" | bash -e
+  cp "$ROOT/go.sum" .
+  local_block docs/guides/clients.md 'package main' >main.go
+  expect '^[0-9.]+ [0-9]+$' "$(go run -mod=mod .)"
+  {
+    local_block docs/guides/clients.md 'package main' | sed '$d; s/"fmt"/"errors"; &/'
+    local_block docs/guides/clients.md 'for p, err := range'
+    echo '}'
+  } >main.go
+  go build -buildvcs=false -o stream .
+  start_example ./stream
+  await_line '^BTC-USD [0-9.]+$'
+  stop "$example"
+}
+
+check_go() {
+  say "Go: tests against the devnets and the mirror, and the example"
+  go test -C "$ROOT" -tags slow -count 1 -run Live ./node/client
   go build -C "$ROOT" -o "$tmp/follow" ./docs/examples/go # stopping 'go run' would leave its child running
   local_block docs/guides/clients.md 'go run' | sed "s|^go run ./docs/examples/go|exec $tmp/follow|" >"$tmp/go.sh"
   start_example bash "$tmp/go.sh"
@@ -343,6 +367,7 @@ main() {
   check_python
   check_coincurve
   check_released_programs
+  check_go_module
   check_go
   check_switching
   say "passed in $SECONDS s"

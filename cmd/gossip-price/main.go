@@ -4,7 +4,7 @@
 // Without arguments, the binary runs a node. Its subcommands run a local demo network or a relay, read and
 // verify prices, and manage a network. Run "gossip-price --help" for the list.
 //
-// To read and verify prices in a Go program, start at [github.com/gossip-price/gossip-price/node/api].
+// To read and verify prices in a Go program, start at [github.com/gossip-price/gossip-price/node/client].
 package main
 
 import (

@@ -2,7 +2,7 @@
 // reads a deployed contract's state, and plans the calls that keep a contract in sync with the roster.
 //
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
-// [github.com/gossip-price/gossip-price/node/api].
+// [github.com/gossip-price/gossip-price/node/client].
 package contracts
 
 import (

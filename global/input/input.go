@@ -3,7 +3,7 @@
 // documented in docs/reference/input.md.
 //
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
-// [github.com/gossip-price/gossip-price/node/api].
+// [github.com/gossip-price/gossip-price/node/client].
 //
 // Whitespace around a value is ignored. Errors wrap global.ErrMalformed and state the cause or the expected
 // format. They never quote the input, which may be a secret, although errors about numbers and times may show

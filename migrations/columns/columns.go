@@ -3,7 +3,7 @@
 // the top of migrations/schema.hcl for how to add a column.
 //
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
-// [github.com/gossip-price/gossip-price/node/api].
+// [github.com/gossip-price/gossip-price/node/client].
 package columns
 
 import (

@@ -2,7 +2,7 @@
 // prices, so a compromised node can't delete, modify or backdate stored rows.
 //
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
-// [github.com/gossip-price/gossip-price/node/api].
+// [github.com/gossip-price/gossip-price/node/client].
 package grants
 
 import (

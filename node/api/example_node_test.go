@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -18,18 +17,15 @@ import (
 
 // exampleNode is the only member of the network "example".
 type exampleNode struct {
-	url        string
-	rosterPath string
-	events     <-chan node.EventKind
-	stop       func()
+	url    string
+	events <-chan node.EventKind
+	stop   func()
 }
 
 // startNode starts a node for the examples, and waits until it has signed a price.
 func startNode() exampleNode {
 	dir := orPanic(os.MkdirTemp("", "example"))
 	key := orPanic(signing.GenerateKey())
-	rosterPath := filepath.Join(dir, "roster.txt")
-	panicOn(os.WriteFile(rosterPath, fmt.Appendf(nil, "quorum=1\n%s\n", key.Address()), 0o600))
 	cfg := orPanic(config.Parse(map[string]string{
 		"GP_NETWORK": "example", "GP_MINIMUMSIGNERCOUNT": "1", "GP_FETCHPRICEINTERVAL": "1s",
 		"GP_CONNECTIONADDR": "/ip4/127.0.0.1/tcp/0", "GP_DATADIR": dir, "GP_SETTLEPERIOD": "1s", "GP_FLUSHINTERVAL": "1s",
@@ -53,7 +49,7 @@ func startNode() exampleNode {
 	var running sync.WaitGroup
 	running.Go(func() { panicOn(server.Run(ctx)) })
 	running.Go(func() { panicOn(n.Run(ctx)) })
-	example := exampleNode{url: server.Addr(), rosterPath: rosterPath, events: events, stop: func() {
+	example := exampleNode{url: server.Addr(), events: events, stop: func() {
 		cancel()
 		running.Wait()
 		panicOn(os.RemoveAll(dir))
@@ -61,8 +57,6 @@ func startNode() exampleNode {
 	example.await(node.Certified)
 	return example
 }
-
-func (n exampleNode) awaitStoredPrice() { n.await(node.Stored) }
 
 func (n exampleNode) await(want node.EventKind) {
 	timeout := time.After(time.Minute)

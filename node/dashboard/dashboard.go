@@ -2,7 +2,7 @@
 // load nothing from other hosts.
 //
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
-// [github.com/gossip-price/gossip-price/node/api].
+// [github.com/gossip-price/gossip-price/node/client].
 //
 // The status page works without JavaScript. Its script only keeps it current, by fetching the page again and
 // patching the DOM. All links are relative, so the page works behind a proxy under any path prefix. Text

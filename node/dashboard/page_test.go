@@ -164,6 +164,9 @@ func TestExamplesUseSelectedPairButNotHost(t *testing.T) {
 		"curl 'http://127.0.0.1:9000/v1/prices/latest?pair=C01-USD'",
 		"url: 'http://127.0.0.1:9000/', network: 'main', roster, quorum: 5 }",
 		"client.latest('C01-USD', { maxAgeMs: 1200000 })",
+		`Network: "main", Roster: roster, Quorum: 5, MaxAge: 1200000 * time.Millisecond}`,
+		`client.New("http://127.0.0.1:9000/", config)`,
+		`c.Latest(context.Background(), "C01-USD")`,
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got %q, want it to contain %q", got, want)

@@ -22,7 +22,7 @@ type priceView struct {
 	Next           string // when the next update is due, such as "in 6 min"
 	Rule           string // such as "every 10 min, quorum 3 of 4"
 	Quorum         int
-	MaxAgeMs       int64 // for the TypeScript example: an age that a current price never reaches
+	MaxAgeMs       int64 // for the examples: an age that a current price never reaches
 }
 
 func newPriceView(

@@ -2,7 +2,7 @@
 // is ok, the impact and the remedy.
 //
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
-// [github.com/gossip-price/gossip-price/node/api].
+// [github.com/gossip-price/gossip-price/node/client].
 //
 // The node collects its state in a Snapshot. Each Rule evaluates the snapshot to a Check, and the Board
 // debounces the results.

@@ -3,7 +3,7 @@
 // attempts, which also expire after a few days.
 //
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
-// [github.com/gossip-price/gossip-price/node/api].
+// [github.com/gossip-price/gossip-price/node/client].
 //
 // A round can be as short as one second, with 1,000 prices from each of 31 observers. The write path
 // (Fetched, Certified, Ended) therefore does little more than store its arguments, and leaves the work to

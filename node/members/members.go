@@ -2,7 +2,7 @@
 // clock: callers pass in the time. Rule numbers refer to docs/internals/protocol.md.
 //
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
-// [github.com/gossip-price/gossip-price/node/api].
+// [github.com/gossip-price/gossip-price/node/client].
 //
 // heartbeat.go creates and receives heartbeats. The other files derive state from each member's latest
 // heartbeat: whose turn it is to write to the database (store.go), member status (network.go), clocks (clock.go),

@@ -3,7 +3,7 @@
 // configured, by a quorum of the roster's members too.
 //
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
-// [github.com/gossip-price/gossip-price/node/api].
+// [github.com/gossip-price/gossip-price/node/client].
 //
 // A relay runs six kinds of goroutines:
 //
