@@ -152,6 +152,7 @@ func TestLoadRejectsASecretThatIsOnlyANewline(t *testing.T) {
 }
 
 func TestParseRejectsANewlineThatWouldOpenTheNetwork(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{"GP_NETWORKKEY", "GP_SIGNERS"} {
 		if _, err := config.Parse(map[string]string{name: "\n"}); !isSingleError(err, name, "only a newline") {
 			t.Errorf("%s: got %v, want one error that it is only a newline", name, err)

@@ -72,7 +72,7 @@ func isBaseURL(u *url.URL) bool {
 
 var (
 	headerName     = regexp.MustCompile("^[\\w!#$%&'*+.^`|~-]+$")
-	headerValue    = regexp.MustCompile(`^[\t -~]*$`)
+	headerValue    = regexp.MustCompile(`^[\t[:print:]]*$`)
 	reservedHeader = regexp.MustCompile(
 		`(?i)^(accept-encoding|connection|content-length|expect|host|keep-alive|last-event-id|transfer-encoding|upgrade)$`)
 )

@@ -224,8 +224,8 @@ func TestStreamClosesItsConnectionWhenTheLoopEnds(t *testing.T) {
 					t.Error("the connection is still open")
 				}
 			}()
-			for range node.client(t).Stream(ctx, "ETH-USD") {
-				if !leave(cancel) {
+			for _, err := range node.client(t).Stream(ctx, "ETH-USD") {
+				if err != nil || !leave(cancel) {
 					break
 				}
 			}

@@ -141,7 +141,7 @@ func (s *subscription) connect(ctx context.Context) (*http.Response, error) {
 	return node.get(ctx, "stream")
 }
 
-var validID = regexp.MustCompile(`^[!-~]{1,128}$`)
+var validID = regexp.MustCompile(`^[[:graph:]]{1,128}$`)
 
 // handle passes an event on. It ignores unknown types, which a later release may add.
 func (s *subscription) handle(ctx context.Context, e event) {
