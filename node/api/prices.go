@@ -15,7 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// Latest is the response from /v1/prices/latest.
+// Latest is the response from /v1/prices/latest. Only its Proof is signed.
 type Latest struct {
 	history.Latest
 	Source   string    `json:"source,omitempty"` // "replay" in demo mode (recorded prices)

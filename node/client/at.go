@@ -17,8 +17,9 @@ const (
 // about 3 seconds for the new price.
 //
 // The price at a recent time can still change. final is the node's unsigned claim that it no longer can. To settle
-// a trade, repeat the call until final is true, also after [ErrStale], because a newer price may be on its way. Give
-// ctx a deadline: an older node never reports final, and a final price may be too old.
+// a trade, repeat the call until final is true, also after [ErrStale], because a newer price may be on its way. If
+// the final price is too old, At returns true along with ErrStale. Give ctx a deadline, because an older node never
+// reports final.
 //
 //	for {
 //		p, final, err := c.At(ctx, "ETH-USD", tradeTime)
@@ -39,7 +40,7 @@ func (c *Client) At(ctx context.Context, pair string, t time.Time) (p Price, fin
 		return Price{}, false, err
 	}
 	if err := c.verifier.checkAge(p, t, false); err != nil {
-		return Price{}, false, err
+		return Price{}, final, err
 	}
 	return p, final, nil
 }

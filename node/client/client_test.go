@@ -70,7 +70,7 @@ func TestNewRejectsMissingAndInvalidSettings(t *testing.T) {
 	}
 	for _, url := range []string{
 		"", "127.0.0.1:9000", "localhost:9000", "ws://node", "http://", "http://me:hunter2@[", "http://node/?hunter2",
-		"http://a,http://b", "http://a:9000,http://b:9000", "http://a/,http://b/",
+		"http://a,http://b", "http://a:9000,http://b:9000", "http://a/,http://b/", "http://me:12/hunter2@node",
 	} {
 		if _, err := client.New(url, sharedConfig()); codeOf(err) != "usage" || strings.Contains(err.Error(), "hunter") {
 			t.Errorf("New(%q): got %v, want a usage error without the secret", url, err)
@@ -117,7 +117,7 @@ func TestContextEndsEveryCall(t *testing.T) {
 			<-r.Context().Done()
 			return nil, r.Context().Err()
 		})
-		c := startMock(t, nil).client(t, func(c *client.Config) { c.HTTPClient.Transport = hanging })
+		c := startMock(t, nil).clientAt(t, "http://node.invalid", func(c *client.Config) { c.HTTPClient.Transport = hanging })
 		for name, call := range everyCall(c, "ETH-USD") {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			start := time.Now()
@@ -128,6 +128,19 @@ func TestContextEndsEveryCall(t *testing.T) {
 		}
 		if _, err := c.Latest(t.Context(), "ETH-USD"); codeOf(err) != "connection" || errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v, want a connection error that can't be taken for the context's", err)
+		}
+	})
+}
+
+// The context ends while the client asks whether the range is empty because the pair is unknown.
+func TestCanceledRangeIsNotEmpty(t *testing.T) {
+	t.Parallel()
+	atTime(t, shared.Now, func(t *testing.T) {
+		c := startMock(t, routes{"prices?pair=ETH-USD&limit=1": {hang}}).client(t)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := lastError(c.Range(ctx, "ETH-USD", time.Now(), time.Now())); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v, want the context's error", err)
 		}
 	})
 }
@@ -164,7 +177,7 @@ func TestHeadersReachTheNodeButNoRedirectTargetOrError(t *testing.T) {
 func TestPasswordInTheURLIsSentButNotShown(t *testing.T) {
 	t.Parallel()
 	atTime(t, shared.Now, func(t *testing.T) {
-		node := startMock(t, nil)
+		node := startMock(t, routes{latestETH: {{Status: 400, Body: `{"detail":"bad login app:hunter2"}`}}})
 		_, err := node.clientAt(t, "http://app:hunter2@node.invalid/api").Latest(t.Context(), "ETH-USD")
 		user, password, _ := node.requestsFor(latestETH)[0].BasicAuth()
 		if user != "app" || password != "hunter2" || strings.Contains(err.Error(), "hunter") {
@@ -217,6 +230,29 @@ func TestQuorumAppliesOnlyWithoutAQuorumLine(t *testing.T) {
 			if _, err := verifier.Verify(shared.Rounds[0], "ETH-USD"); codeOf(err) != want {
 				t.Errorf("with the line %q: got %v, want the code %q", line, err, want)
 			}
+		}
+	})
+}
+
+func TestVerifyExplainsThatAResponseIsNotARow(t *testing.T) {
+	t.Parallel()
+	row := string(shared.Rounds[0])
+	for _, data := range []string{`{"proof":` + row + `}`, `{"prices":[` + row + `]}`, "[" + row + "]", row + "\n" + row} {
+		_, err := must(client.NewVerifier(sharedConfig())).Verify([]byte(data), "ETH-USD")
+		if codeOf(err) != "malformed" || !message.Mentions(err.Error(), `single…"proof"…"prices"`) {
+			t.Errorf("%.20s: got %v, want an error that says which part to pass", data, err)
+		}
+	}
+}
+
+func TestSettlingEndsIfTheFinalPriceIsTooOld(t *testing.T) {
+	t.Parallel()
+	atTime(t, shared.Now, func(t *testing.T) {
+		final := response{Body: `{"final":true,"proof":` + string(shared.StaleRow) + `}`}
+		node := startMock(t, routes{latestETH + "&at=2027-01-15T08:00:10Z": {latest(shared.StaleRow), latest(shared.StaleRow), final}})
+		start := time.Now()
+		if p, err := settle(t.Context(), node.client(t), start); codeOf(err) != "stale" || time.Since(start) != 4*time.Second {
+			t.Errorf("got %v, %v after %s, want ErrStale once the third response is final", p, err, time.Since(start))
 		}
 	})
 }

@@ -2,6 +2,10 @@ package client
 
 import (
 	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -42,3 +46,49 @@ const (
 	defaultClockSkew = 5 * time.Second
 	defaultTimeout   = 10 * time.Second
 )
+
+func isBaseURL(u *url.URL) bool {
+	isList := strings.Contains(u.Host, ",") || strings.Contains(u.Path, "://")
+	hasSuffix := strings.ContainsAny(u.String(), "?#") || strings.Contains(u.Path, "@") // a password with a slash, for example
+	return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && !isList && !hasSuffix
+}
+
+var (
+	headerName     = regexp.MustCompile("^[\\w!#$%&'*+.^`|~-]+$")
+	headerValue    = regexp.MustCompile(`^[\t[:print:]]*$`)
+	reservedHeader = regexp.MustCompile(
+		`(?i)^(accept-encoding|connection|content-length|expect|host|keep-alive|last-event-id|transfer-encoding|upgrade)$`)
+)
+
+// copyHeader validates and copies Config.Header. Otherwise a stream would take an invalid header for an outage.
+func copyHeader(header http.Header) (http.Header, error) {
+	copied := http.Header{}
+	for name, values := range header {
+		if !headerName.MatchString(name) { // don't quote the name, which may be a whole header line
+			return nil, errorf(ErrUsage, "Config.Header has an invalid name: use letters, digits and hyphens")
+		}
+		if reservedHeader.MatchString(name) {
+			return nil, errorf(ErrUsage, "the header %q is reserved for the client: remove it", name)
+		}
+		for _, value := range values {
+			if !headerValue.MatchString(value) {
+				return nil, errorf(ErrUsage, "the header %q has an invalid value: use ASCII text without line breaks", name)
+			}
+			copied.Add(name, value)
+		}
+	}
+	return copied, nil
+}
+
+// minSecret is the length of the shortest word that errors hide. Hiding a value such as "1" would garble addresses.
+const minSecret = 4
+
+// secretsOf returns the words of a header and a password, longest first. Words catch a token without its "Bearer".
+func secretsOf(header http.Header, password string) []string {
+	words := strings.Fields(password)
+	for _, values := range header {
+		words = append(words, strings.Fields(strings.Join(values, " "))...)
+	}
+	slices.SortFunc(words, func(a, b string) int { return len(b) - len(a) })
+	return slices.DeleteFunc(words, func(word string) bool { return len(word) < minSecret })
+}

@@ -45,8 +45,8 @@
 //
 // # Errors
 //
-// Each error's message suggests a fix. It matches exactly one of the errors from [ErrUsage] to [ErrFuture] with
-// errors.Is, unless it is the error of your context.
+// Each error's message suggests a fix. Unless it is the error of your context, it matches exactly one kind with
+// errors.Is, such as [ErrStale] or [ErrConnection]. It may also match [ErrHalted].
 //
 // # Other packages for applications
 //

@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -28,6 +26,10 @@ type endpoint struct {
 	url    string // without credentials or a trailing slash
 	header http.Header
 	http   http.Client
+
+	secrets       []string // the words to keep out of errors, longest first, because one may contain another
+	ownsTransport bool     // the transport isn't the caller's
+	isStream      bool
 }
 
 func newEndpoint(baseURL string, config Config) (endpoint, error) {
@@ -39,21 +41,21 @@ func newEndpoint(baseURL string, config Config) (endpoint, error) {
 	if err != nil {
 		return endpoint{}, err
 	}
-	if header.Get("User-Agent") == "" {
-		header.Set("User-Agent", "gossip-price-go")
-	}
+	password, _ := base.User.Password()
 	if base.User != nil && header.Get("Authorization") == "" {
-		password, _ := base.User.Password()
 		header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(base.User.Username()+":"+password)))
 	}
 	base.User = nil
 
-	e := endpoint{url: strings.TrimRight(base.String(), "/"), header: header}
+	e := endpoint{url: strings.TrimRight(base.String(), "/"), header: header, secrets: secretsOf(header, password)}
+	if header.Get("User-Agent") == "" {
+		header.Set("User-Agent", "gossip-price-go")
+	}
 	if config.HTTPClient != nil {
 		e.http = *config.HTTPClient
 	} else {
 		proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: base}) // without a valid proxy, connect directly
-		e.http.Transport = nodehttp.NewTransport(base, proxy)
+		e.http.Transport, e.ownsTransport = nodehttp.NewTransport(base, proxy), true
 	}
 	if e.http.Timeout <= 0 {
 		e.http.Timeout = defaultTimeout
@@ -64,39 +66,6 @@ func newEndpoint(baseURL string, config Config) (endpoint, error) {
 	return e, nil
 }
 
-func isBaseURL(u *url.URL) bool {
-	isList := strings.Contains(u.Host, ",") || strings.Contains(u.Path, "://")
-	hasSuffix := strings.ContainsAny(u.String(), "?#")
-	return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && !isList && !hasSuffix
-}
-
-var (
-	headerName     = regexp.MustCompile("^[\\w!#$%&'*+.^`|~-]+$")
-	headerValue    = regexp.MustCompile(`^[\t[:print:]]*$`)
-	reservedHeader = regexp.MustCompile(
-		`(?i)^(accept-encoding|connection|content-length|expect|host|keep-alive|last-event-id|transfer-encoding|upgrade)$`)
-)
-
-// copyHeader validates and copies Config.Header. Otherwise a stream would take an invalid header for an outage.
-func copyHeader(header http.Header) (http.Header, error) {
-	copied := http.Header{}
-	for name, values := range header {
-		if !headerName.MatchString(name) { // don't quote the name, which may be a whole header line
-			return nil, errorf(ErrUsage, "Config.Header has an invalid name: use letters, digits and hyphens")
-		}
-		if reservedHeader.MatchString(name) {
-			return nil, errorf(ErrUsage, "the header %q is reserved for the client: remove it", name)
-		}
-		for _, value := range values {
-			if !headerValue.MatchString(value) {
-				return nil, errorf(ErrUsage, "the header %q has an invalid value: use ASCII text without line breaks", name)
-			}
-			copied.Add(name, value)
-		}
-	}
-	return copied, nil
-}
-
 // get requests a route below /v1/, and returns the response if it is a success. The caller must close its body.
 func (e endpoint) get(ctx context.Context, route string) (*http.Response, error) {
 	target := e.url + "/v1/" + route
@@ -105,7 +74,11 @@ func (e endpoint) get(ctx context.Context, route string) (*http.Response, error)
 		return nil, errorf(ErrUsage, "create a request: %w", err)
 	}
 	request.Header = e.header.Clone()
+	request.Close = e.isStream // otherwise HTTP/2 would reuse a connection that has died silently
 	response, err := e.http.Do(request)
+	if e.ownsTransport {
+		e.http.CloseIdleConnections() // a TLS handshake outlives its canceled request
+	}
 	if err != nil {
 		return nil, e.connectionError(ctx, err)
 	}
@@ -150,7 +123,8 @@ func (e endpoint) connectionError(ctx context.Context, err error) error {
 		return ctx.Err()
 	}
 	err = nodehttp.Explain(err, e.url, e.http.Timeout)
-	if redacted := e.redact(err.Error()); redacted != err.Error() {
+	// Drop a cause that has a secret, or that the caller would take for the deadline of ctx.
+	if redacted := e.redact(err.Error()); redacted != err.Error() || errors.Is(err, context.DeadlineExceeded) {
 		err = errors.New(redacted)
 	}
 	return errorf(ErrConnection, "%.500w", err)
@@ -167,7 +141,7 @@ func (e endpoint) statusError(target string, status int, problem object) error {
 	switch {
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		detail = http.StatusText(status) // the response could quote a decoded password
-		advice = "check the credentials in Config.Header"
+		advice = "check the credentials"
 	case err.halted:
 		advice = haltAdvice
 	case isTemporary(status):
@@ -177,21 +151,10 @@ func (e endpoint) statusError(target string, status int, problem object) error {
 	return err
 }
 
-// minSecret is the length of the shortest word that redact hides. Hiding a value such as "1" would garble addresses.
-const minSecret = 4
-
-// redact removes header values from text that a server may have echoed. It goes by word, to catch a token without its
-// "Bearer".
+// redact removes header values and the password from text that a server may have echoed.
 func (e endpoint) redact(text string) string {
-	var words []string
-	for _, values := range e.header {
-		words = append(words, strings.Fields(strings.Join(values, " "))...)
-	}
-	slices.SortFunc(words, func(a, b string) int { return len(b) - len(a) }) // one word may contain another
-	for _, word := range words {
-		if len(word) >= minSecret {
-			text = strings.ReplaceAll(text, word, "***")
-		}
+	for _, secret := range e.secrets {
+		text = strings.ReplaceAll(text, secret, "***")
 	}
 	return text
 }

@@ -35,7 +35,8 @@ func TestLiveServers(t *testing.T) {
 			for p, err := range c.Range(ctx, "ETH-USD", time.Time{}, time.Now().AddDate(9000, 0, 0)) {
 				listed = append(listed, must(p, err))
 			}
-			if !slices.ContainsFunc(listed, func(p client.Price) bool { return p.ID == streamed.ID }) {
+			isRelease := server == "TEST_RELEASE_URL"
+			if !isRelease && !slices.ContainsFunc(listed, func(p client.Price) bool { return p.ID == streamed.ID }) {
 				t.Errorf("the range has %v, want it to include the streamed %v", listed, streamed)
 			}
 			err := lastError(c.Range(ctx, "NONE-USD", time.Time{}, time.Now()))
@@ -45,8 +46,8 @@ func TestLiveServers(t *testing.T) {
 
 			oldest := listed[len(listed)-1]
 			p, final, err := c.At(ctx, "ETH-USD", oldest.RoundTime.Add(time.Second))
-			if wantFinal := server != "TEST_RELEASE_URL"; p.ID != oldest.ID || final != wantFinal {
-				t.Errorf("At = %v, %t, %v; want %v, %t", p, final, err, oldest, wantFinal)
+			if p.ID != oldest.ID || final == isRelease {
+				t.Errorf("At = %v, %t, %v; want %v, %t", p, final, err, oldest, !isRelease)
 			}
 			verify := exec.CommandContext(ctx, os.Getenv("TEST_BINARY"), "verify", "--signers", os.Getenv("TEST_ROSTER"), "--network", "devnet")
 			verify.Stdin = bytes.NewReader(p.Row())

@@ -12,19 +12,20 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Price is a price that a quorum of the roster signed. It has only signed fields.
+// Price is a price that a quorum of the roster signed. It has only signed fields. Its JSON form leaves out the
+// signatures, so store [Price.Row] if you want to verify it again.
 type Price struct {
 	ID           string      `json:"id"` // the digest that identifies this price, as in the prices table
 	Network      string      `json:"network"`
 	Pair         string      `json:"pair"`
-	Price        price.Price `json:"price"`         // an exact decimal, which prints as 3280.25
+	Price        price.Price `json:"price"`         // an exact decimal: print it with %s, or round it with Fixed(2)
 	RoundTime    time.Time   `json:"round_time"`    // when the price's round started
 	ObservedTime time.Time   `json:"observed_time"` // when the members observed the price
 
 	row string
 }
 
-// E18 returns the exact price multiplied by 10^18.
+// E18 returns the exact price multiplied by 10^18, for arithmetic with math/big. It rarely fits in an int64.
 func (p Price) E18() *big.Int {
 	word := p.Price.Word()
 	return new(big.Int).SetBytes(word[:])
@@ -32,7 +33,7 @@ func (p Price) E18() *big.Int {
 
 // Row returns the price with its signatures, as JSON. Keep it as proof: [Verifier.Verify] and "gossip-price verify"
 // can check it later.
-func (p Price) Row() []byte { return []byte(p.row) }
+func (p Price) Row() json.RawMessage { return json.RawMessage(p.row) }
 
 // String returns a description such as "ETH-USD 3280.25 at 2027-01-15T08:00:00Z".
 func (p Price) String() string {

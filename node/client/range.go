@@ -42,13 +42,13 @@ func (c *Client) Range(ctx context.Context, pair string, from, to time.Time) ite
 			return errorf(ErrUsage, "invalid range from %s to %s: pass its start, and then its end",
 				global.RFC3339(from), global.RFC3339(to))
 		}
-		r := rangeReader{Client: c, pair: pair, from: nextSecond(from), until: nextSecond(to), emit: emit}
+		r := rangeReader{client: c, pair: pair, from: ceilSecond(from), until: ceilSecond(to), emit: emit}
 		return r.read(ctx)
 	})
 }
 
-// nextSecond rounds a time up to a whole second, on which rounds start, within the years that a node accepts.
-func nextSecond(t time.Time) time.Time {
+// ceilSecond rounds a time up to a whole second, on which rounds start, within the years that a node accepts.
+func ceilSecond(t time.Time) time.Time {
 	last := time.Date(9999, time.January, 1, 0, 0, 0, 0, time.UTC).Unix()
 	seconds := min(max(t.Add(time.Second-1).Unix(), 0), last)
 	return time.Unix(seconds, 0).UTC()
@@ -57,7 +57,7 @@ func nextSecond(t time.Time) time.Time {
 // rangeReader emits the prices of one call to Range. A price is pending from when it is signed until it is in the
 // database, and the range includes both kinds.
 type rangeReader struct {
-	*Client
+	client      *Client
 	pair        string
 	from, until time.Time // the rounds that remain; until moves back with each price
 	emit        emitFunc
@@ -69,15 +69,15 @@ func (r *rangeReader) read(ctx context.Context) error {
 	if mayWalk(err) {
 		err = r.walk(ctx)
 	}
-	if err != nil {
+	if err != nil || r.found {
 		return err
 	}
-	if !r.found && r.isUnknownPair(ctx) {
-		err := errorf(ErrHTTP, "%s has no pair %s: choose one that /v1/pairs lists", r.node.url, r.pair)
+	if r.isUnknownPair(ctx) {
+		err := errorf(ErrHTTP, "%s has no pair %s: choose one that /v1/pairs lists", r.client.node.url, r.pair)
 		err.status = http.StatusNotFound
 		return err
 	}
-	return nil
+	return ctx.Err()
 }
 
 // mayWalk reports whether a walk could finish a range after the list has failed with err. A load balancer may send
@@ -93,13 +93,13 @@ func mayWalk(err error) bool {
 func (r *rangeReader) walk(ctx context.Context) error {
 	for r.from.Before(r.until) {
 		at := r.until.Add(-time.Second)
-		response, err := r.node.getObject(ctx, routeAt(r.pair, at), maxMessage)
+		response, err := r.client.node.getObject(ctx, routeAt(r.pair, at), maxMessage)
 		if HTTPStatus(err) == http.StatusNotFound || err == nil && !hasPending(response) {
 			break
 		} else if err != nil {
 			return err
 		}
-		p, err := r.verifyAt(response, r.pair, at)
+		p, err := r.client.verifyAt(response, r.pair, at)
 		if err != nil {
 			return err
 		}
@@ -129,7 +129,7 @@ func (r *rangeReader) list(ctx context.Context, query string) error {
 		r.pair, global.RFC3339(r.from), global.RFC3339(end), pageRows, query)
 	cursor := ""
 	for emptyPages := 0; emptyPages < maxEmptyPages; emptyPages++ {
-		page, err := r.node.getObject(ctx, route+cursor, maxPage)
+		page, err := r.client.node.getObject(ctx, route+cursor, maxPage)
 		if err != nil {
 			return err
 		}
@@ -159,7 +159,7 @@ func (r *rangeReader) readPage(ctx context.Context, page object, end time.Time) 
 		return errorf(ErrMalformed, "the node can't read some rows in this range: try another node")
 	}
 	for _, row := range rows {
-		p, err := r.verifier.verifyAnyAge(row, r.pair)
+		p, err := r.client.verifier.verifyAnyAge(row, r.pair)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -188,7 +188,7 @@ func (r *rangeReader) accept(p Price) error {
 // doubt, it returns false.
 func (r *rangeReader) isUnknownPair(ctx context.Context) bool {
 	list := func(route, field string) ([]jsontext.Value, bool) {
-		response, _ := r.node.getObject(ctx, route, maxPage)
+		response, _ := r.client.node.getObject(ctx, route, maxPage)
 		return response.list(field)
 	}
 	if prices, ok := list("prices?pair="+r.pair+"&limit=1", "prices"); !ok || len(prices) > 0 {

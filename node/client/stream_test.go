@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
+	"net"
 	"net/http"
+	"os"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -102,41 +106,79 @@ func TestStreamReportsExpiryOnTime(t *testing.T) {
 
 func TestStalePairs(t *testing.T) {
 	t.Parallel()
+	const start = 4 * time.Second // how long a stream of a few pairs may take to report a missing price
 	rows := shared.Rounds
 	both := routes{streamTwo: {openStream}, latestETH: {halted(rows[0])}, latestBTC: {latest(shared.BTCRounds[4])}}
-	inVirtualTime(t, "a pair is reported once, and resumes", both, func(t *testing.T, node *mockNode) {
+	inVirtualTime(t, "a pair resumes, and is reported once per maximum age", both, func(t *testing.T, node *mockNode) {
 		stream := follow(t, node.client(t), "ETH-USD", "BTC-USD")
 		stream.expect("0.5, 4.25, ETH-USD halted", firstExpiry+time.Second)
 		node.push(rows[4])
 		stream.expect("4.5", firstExpiry+time.Second)
 		stream.expect("ETH-USD halted, BTC-USD stale", firstExpiry+5*time.Second)
-		stream.expect("context deadline exceeded, end", time.Hour)
+		stream.expect("ETH-USD halted, BTC-USD stale", firstExpiry+66*time.Second)
+		if elapsed := time.Since(stream.start); elapsed < firstExpiry+time.Minute {
+			t.Errorf("the reports repeated after %s, want a minute between them", elapsed)
+		}
 	})
 	closed := routes{streamETH: {openStream}, latestETH: {halted(shared.StaleRow)}}
 	inVirtualTime(t, "a halt doesn't hide a later outage", closed, func(t *testing.T, node *mockNode) {
 		stream := follow(t, node.client(t), "ETH-USD")
-		stream.expect("ETH-USD halted", time.Second)
+		stream.expect("ETH-USD halted", start)
 		node.set(latestETH, response{Status: http.StatusBadGateway})
-		stream.expect("ETH-USD stale", time.Minute+reportDelay)
+		stream.expect("ETH-USD stale", start+time.Minute+reportDelay)
+	})
+	oneFails := routes{streamTwo: {{Body: "id: 1\n\n", Then: "repeat"}}, latestETH: {halted(shared.StaleRow)}, latestBTC: {{Status: 500}}}
+	inVirtualTime(t, "a pair that fails doesn't hide another's halt", oneFails, func(t *testing.T, node *mockNode) {
+		stream := follow(t, node.client(t), "ETH-USD", "BTC-USD")
+		for minutes := range time.Duration(3) {
+			stream.expect("ETH-USD halted, BTC-USD stale", start+time.Second+minutes*61*time.Second)
+		}
 	})
 	inVirtualTime(t, "an unknown pair is reported at the start", both, func(t *testing.T, node *mockNode) {
 		node.set("stream?pairs=NONE-USD,BTC-USD", openStream)
-		follow(t, node.client(t), "NONE-USD", "BTC-USD").expect("4.25, NONE-USD stale", time.Second)
+		follow(t, node.client(t), "NONE-USD", "BTC-USD").expect("4.25, NONE-USD stale", start)
 	})
 	down := routes{streamETH: {{Then: "drop"}}, latestETH: {{Then: "drop"}}}
 	inVirtualTime(t, "a node that is down is reported at the start", down, func(t *testing.T, node *mockNode) {
 		stream := follow(t, node.client(t), "ETH-USD")
-		stream.expect("ETH-USD stale", time.Second)
+		stream.expect("ETH-USD stale", start+time.Second)
 		if !message.Mentions(stream.err.Error(), "ETH-USD…cannot reach…node.invalid:9000") {
 			t.Errorf("got %q, want the pair and the cause", stream.err)
 		}
 		node.set(streamETH, openStream)
 		node.set(latestETH, latest(rows[0]))
-		stream.expect("0.5", 5*time.Second)
+		stream.expect("0.5", 15*time.Second)
 	})
-	throttled := routes{streamETH: {openStream}, latestETH: {{Status: 429}, {Status: 429}, {Status: 429}, latest(rows[0])}}
-	inVirtualTime(t, "throttling only delays the start", throttled, func(t *testing.T, node *mockNode) {
-		follow(t, node.client(t), "ETH-USD").expect("0.5", 5*time.Second)
+	inVirtualTime(t, "a brief outage only delays the start", both, func(t *testing.T, node *mockNode) {
+		node.set(latestETH, response{Status: 502}, response{Status: 429}, latest(rows[0]))
+		follow(t, node.client(t), "ETH-USD", "BTC-USD").expect("4.25, 0.5", start)
+	})
+	buffered := routes{streamETH: {hang}, latestETH: {latest(rows[0])}}
+	inVirtualTime(t, "a proxy that buffers the stream only delays the start", buffered, func(t *testing.T, node *mockNode) {
+		follow(t, node.client(t), "ETH-USD").expect("0.5", start)
+	})
+}
+
+// A closed market has many pairs without a price. Asking about them must stay below a proxy's rate limit.
+func TestManyStalePairsAreRequestedSlowly(t *testing.T) {
+	t.Parallel()
+	var pairs []string
+	for i := range 1000 {
+		pairs = append(pairs, fmt.Sprintf("COIN%d-USD", i))
+	}
+	atTime(t, shared.Now, func(t *testing.T) {
+		node := startMock(t, routes{"stream": {{Body: "id: 1\n\n", Then: "repeat"}}}) // the list doesn't fit in a URL
+		ctx, cancel := context.WithTimeout(t.Context(), 7*time.Minute)
+		defer cancel()
+		reports := 0
+		for _, err := range node.client(t).Stream(ctx, pairs...) {
+			if errors.Is(err, client.ErrStale) {
+				reports++
+			}
+		}
+		if requests := len(node.requestsFor("")); reports != 2*len(pairs) || requests > 10*7*60 {
+			t.Errorf("got %d reports and %d requests, want two reports per pair, and at most 10 requests per second", reports, requests)
+		}
 	})
 }
 
@@ -173,9 +215,9 @@ func TestStreamConnections(t *testing.T) {
 	inVirtualTime(t, "a refused stream polls promptly, then backs off", refused, func(t *testing.T, node *mockNode) {
 		stream := follow(t, node.client(t), "ETH-USD")
 		stream.expect("0.5, 1.5, 2.5, 3.5", 8*time.Second)
-		stream.expect("ETH-USD stale, context deadline exceeded", time.Hour)
-		if got, limit := len(node.requestsFor("")), 2*(10+3600/15); got > limit {
-			t.Errorf("got %d requests in an hour, want at most %d", got, limit)
+		stream.expect("ETH-USD stale"+strings.Repeat(", ETH-USD stale", 9), 10*time.Minute+reportDelay)
+		if got, limit := len(node.requestsFor("")), 30+2*600/15; got > limit {
+			t.Errorf("got %d requests in ten minutes, want at most %d", got, limit)
 		}
 	})
 	outage := routes{
@@ -185,6 +227,11 @@ func TestStreamConnections(t *testing.T) {
 	inVirtualTime(t, "replayed rounds come first after an outage", outage, func(t *testing.T, node *mockNode) {
 		node.push(rows[2], rows[3])
 		follow(t, node.client(t), "ETH-USD").expect("0.5, 1.5, 2.5, 3.5", 10*time.Second)
+	})
+	onlyStream := routes{streamETH: {openStream}, latestETH: {{Status: http.StatusForbidden}}}
+	inVirtualTime(t, "a proxy may allow only the stream", onlyStream, func(t *testing.T, node *mockNode) {
+		node.push(rows[1])
+		follow(t, node.client(t), "ETH-USD").expect("1.5", time.Second)
 	})
 	plain := routes{streamETH: {openStream}, latestETH: {latest(rows[0])}}
 	inVirtualTime(t, "the HTTP client's timeout doesn't end a stream", plain, func(t *testing.T, node *mockNode) {
@@ -196,13 +243,17 @@ func TestStreamConnections(t *testing.T) {
 			t.Errorf("got %d connections, want 1", got)
 		}
 	})
-	var pairs []string
-	for i := range 1000 {
-		pairs = append(pairs, fmt.Sprintf("COIN%d-USD", i))
-	}
-	whole := routes{"stream": {openStream}, latestETH: {latest(rows[0])}}
-	inVirtualTime(t, "a list that doesn't fit in a URL uses the whole stream", whole, func(t *testing.T, node *mockNode) {
-		follow(t, node.client(t), append(pairs, "ETH-USD")...).expect("0.5, COIN0-USD stale", time.Second)
+	inVirtualTime(t, "a stream's connection is never reused", plain, func(t *testing.T, node *mockNode) {
+		c := node.client(t, func(c *client.Config) {
+			inner := c.HTTPClient.Transport
+			c.HTTPClient.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+				if isStream := strings.HasSuffix(r.URL.Path, "/stream"); r.Close != isStream {
+					t.Errorf("%s: Close is %t, want %t", r.URL, r.Close, isStream)
+				}
+				return inner.RoundTrip(r)
+			})
+		})
+		follow(t, c, "ETH-USD").expect("0.5", time.Second)
 	})
 }
 
@@ -230,5 +281,25 @@ func TestStreamClosesItsConnectionWhenTheLoopEnds(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The node accepts the connection, but never completes the TLS handshake.
+func TestStreamAbandonsAHandshake(t *testing.T) {
+	t.Parallel()
+	listener := must(new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0"))
+	defer listener.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var running sync.WaitGroup
+	defer running.Wait()
+	c := must(client.New("https://"+listener.Addr().String(), sharedConfig()))
+	running.Go(func() { _ = lastError(c.Stream(ctx, "ETH-USD")) })
+	connection := must(listener.Accept())
+	defer connection.Close()
+	cancel()
+	_ = connection.SetReadDeadline(time.Now().Add(30 * time.Second))
+	if _, err := io.ReadAll(connection); errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("the connection is still open")
 	}
 }

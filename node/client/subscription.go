@@ -36,7 +36,7 @@ func backoff(failures int) time.Duration {
 type message struct {
 	kind messageKind
 	row  []byte // for rowArrived; unverified, and possibly for another pair
-	err  error  // for ended
+	err  error  // for streamFailed
 }
 
 type messageKind int
@@ -44,8 +44,8 @@ type messageKind int
 const (
 	rowArrived   messageKind = iota
 	eventsMissed             // the node may have prices that the stream won't send
-	attemptEnded             // a connection has failed or closed without a row, so the follower has to poll
-	ended                    // retrying can't help
+	streamDown               // a connection has failed or closed without a row, so the follower has to poll
+	streamFailed             // retrying can't help
 )
 
 // subscription is a connection to /v1/stream that reconnects and resumes.
@@ -53,7 +53,7 @@ type subscription struct {
 	node     endpoint
 	pairs    []string
 	messages chan message
-	failures atomic.Int32 // connection attempts since the last price, which the follower may get by polling
+	failures atomic.Int32 // connection attempts since the last price
 
 	lastID       string // of the last complete event
 	startsAfresh bool   // the current connection doesn't resume from lastID, and has had no event yet
@@ -67,22 +67,26 @@ func (s *subscription) run(ctx context.Context) {
 		start := time.Now()
 		s.startsAfresh, s.hadRow = s.lastID == "", false
 		if err := s.receive(ctx); err != nil && !isOutage(err) {
-			s.send(ctx, message{kind: ended, err: err})
+			s.send(ctx, message{kind: streamFailed, err: err})
 			return
 		}
 		if s.hadRow || time.Since(start) > maxRetry {
-			s.failures.Store(0)
+			s.resetBackoff()
 		}
 		// A stream that worked gets a chance to resume, because the latest price would supersede the replayed ones.
 		if !s.hadRow && !time.Now().Before(nextPoll) {
 			nextPoll = time.Now().Add(time.Duration(len(s.pairs)) * pollPerPair)
-			s.send(ctx, message{kind: attemptEnded})
+			s.send(ctx, message{kind: streamDown})
 		}
 		if !global.Wait(ctx, backoff(int(s.failures.Add(1))-1)) {
 			return
 		}
 	}
 }
+
+// resetBackoff makes the next delay the shortest one. The follower calls it too, so that polling stays prompt while
+// it finds new prices.
+func (s *subscription) resetBackoff() { s.failures.Store(0) }
 
 func (s *subscription) send(ctx context.Context, m message) {
 	select {
@@ -122,7 +126,7 @@ func (s *subscription) receive(ctx context.Context) error {
 // connect requests only the wanted pairs if it can, and otherwise all of them.
 func (s *subscription) connect(ctx context.Context) (*http.Response, error) {
 	node := s.node
-	node.http.Timeout = 0
+	node.http.Timeout, node.isStream = 0, true
 	if s.lastID != "" {
 		node.header = node.header.Clone()
 		node.header.Set("Last-Event-ID", s.lastID)

@@ -69,11 +69,14 @@ func parseRoster(text []byte, quorum int) (*roster.Roster, error) {
 }
 
 // Verify returns the price in a row, if a quorum signed it for the network and the pair, and it is within
-// Config.MaxAge. The row is JSON from [Price.Row], from a node's API, or from Postgres's row_to_json. Use the result
-// instead of the row's own fields, some of which aren't signed.
+// Config.MaxAge. The row is JSON: from [Price.Row], from Postgres's row_to_json, the "proof" of /v1/prices/latest, or
+// one of the "prices" of /v1/prices. Use the result instead of the row's own fields, some of which aren't signed.
 func (v *Verifier) Verify(row []byte, pair string) (Price, error) {
 	if err := v.checkUsage(pair); err != nil {
 		return Price{}, err
+	}
+	if objectOf(row)["sign_data"] == nil {
+		return Price{}, errorf(ErrMalformed, `the data is not a row: pass a single one, such as a response's "proof" or one of its "prices"`)
 	}
 	p, err := v.verifyAnyAge(row, pair)
 	if err != nil {
@@ -108,7 +111,7 @@ func (v *Verifier) verifyAnyAge(data []byte, pair string) (Price, error) {
 	}
 	switch err := v.signatures.Verify(row); {
 	case errors.Is(err, global.ErrQuorum):
-		return Price{}, errorf(ErrQuorum, "%w: check that the roster and the quorum are the network's current ones", err)
+		return Price{}, errorf(ErrQuorum, "%w: check that the roster, its dates and the quorum are current", err)
 	case errors.Is(err, global.ErrSignature):
 		return Price{}, errorf(ErrSignature, "%w: try another node", err)
 	case err != nil:

@@ -85,6 +85,13 @@ func (t *eitherRoute) RoundTrip(r *http.Request) (*http.Response, error) {
 	return nil, fmt.Errorf("%s; through HTTPS_PROXY: %s", tries[0].err.Error(), tries[1].err.Error())
 }
 
+// CloseIdleConnections implements the optional method that http.Client looks for.
+func (t *eitherRoute) CloseIdleConnections() {
+	for _, route := range t.routes {
+		(&http.Client{Transport: route}).CloseIdleConnections()
+	}
+}
+
 // isFromNode rules out the error page of a proxy that inspects TLS, and so connects even without a route to the node.
 func isFromNode(r *http.Response) bool {
 	kind := r.Header.Get("Content-Type")
