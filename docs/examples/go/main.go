@@ -14,6 +14,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -22,10 +23,12 @@ import (
 	"log"
 	"net/http"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/client"
 )
@@ -47,16 +50,16 @@ func main() {
 	if err != nil || quorum < 1 {
 		log.Fatal("QUORUM must be a positive integer")
 	}
-	roster, err := readRoster(args[4:])
+	members, err := readRoster(args[4:])
 	if err != nil {
 		log.Fatal(err)
 	}
 	c, err := client.New(args[0], client.Config{
-		Network: args[2], Roster: roster, Quorum: quorum, MaxAge: *maxAge,
+		Network: args[2], Roster: members, Quorum: quorum, MaxAge: *maxAge,
 
-		// Most programs can leave these two out. This command tolerates a slow clock, and follows redirects.
-		ClockSkew:  defaultMaxAge,
-		HTTPClient: &http.Client{Timeout: 30 * time.Second, CheckRedirect: limitRedirects},
+		// Most programs can leave these two out.
+		ClockSkew:  defaultMaxAge, // tolerate a slow clock
+		HTTPClient: newHTTPClient(http.DefaultTransport, log.Default()),
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -67,42 +70,56 @@ func main() {
 // follow prints a pair's prices until ctx is canceled, or the arguments turn out to be wrong. It logs other errors.
 func follow(ctx context.Context, c *client.Client, pair string, out io.Writer, log *log.Logger) error {
 	var newest time.Time
+	handle := func(p client.Price, err error) (fatal error) {
+		isWrongNetwork := errors.Is(err, client.ErrMismatch) && newest.IsZero()
+		switch {
+		case isWrongNetwork, errors.Is(err, client.ErrUsage), errors.Is(err, context.Canceled):
+			return err
+		case err != nil:
+			log.Print(err)
+		case p.RoundTime.After(newest): // a new stream starts with the latest price again
+			newest = p.RoundTime
+			fmt.Fprintf(out, "%s %s, observed %s ago\n", p.Pair, p.Price, time.Since(p.ObservedTime).Round(time.Millisecond))
+		}
+		return nil
+	}
 	for {
 		for p, err := range c.Stream(ctx, pair) {
-			switch {
-			case errors.Is(err, client.ErrUsage), errors.Is(err, client.ErrMismatch), errors.Is(err, context.Canceled):
+			if err := handle(p, err); err != nil {
 				return err
-			case err != nil:
-				log.Print(err)
-			case p.RoundTime.After(newest): // a new stream starts with the latest price again
-				newest = p.RoundTime
-				fmt.Fprintf(out, "%s %s, observed %s ago\n", p.Pair, p.Price, time.Since(p.ObservedTime).Round(time.Millisecond))
 			}
 		}
-		time.Sleep(time.Second) // an invalid row has ended the stream, but the next one may be valid
+		// The node has sent an invalid row, or a proxy forbids streams. Poll once, and try again.
+		if err := handle(c.Latest(ctx, pair)); err != nil {
+			return err
+		}
+		time.Sleep(time.Second)
 	}
 }
 
 // readRoster returns the content of a roster file, or turns a list of addresses into one.
 func readRoster(args []string) ([]byte, error) {
 	if len(args) == 1 && !strings.HasPrefix(strings.ToLower(args[0]), "0x") {
-		return os.ReadFile(args[0])
+		return readRosterFile(args[0])
 	}
-	var roster []byte
+	var list []byte
 	for _, arg := range args {
 		// Reject other roster syntax, because a date would lose its member when the shell splits a line into words.
 		address, err := signing.ParseAddress(strings.Replace(arg, "0X", "0x", 1))
 		if err != nil {
 			return nil, fmt.Errorf("%q is not an address: expected 0x, 40 hex digits and a valid checksum", arg)
 		}
-		roster = fmt.Appendln(roster, address)
+		list = fmt.Appendln(list, address)
 	}
-	return roster, nil
+	return list, nil
 }
 
-func limitRedirects(_ *http.Request, via []*http.Request) error {
-	if len(via) >= 10 {
-		return errors.New("too many redirects")
+// readRosterFile drops a roster's comments, because the client would reject one that has a date such as from=2026-01-01.
+func readRosterFile(path string) ([]byte, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	text, err := roster.Normalize(bytes.NewReader(data))
+	return regexp.MustCompile("#.*").ReplaceAll([]byte(text), nil), err
 }

@@ -4,10 +4,15 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
+	"fmt"
 	"log"
 	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,71 +23,121 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// streams is a transport that responds to each request for the stream with the next rows. The last ones repeat.
-type streams [][]consensus.Row
+// mockNode is a transport that calls a handler.
+type mockNode http.HandlerFunc
 
-func (s *streams) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.URL.Path != "/v1/stream" {
-		return &http.Response{StatusCode: http.StatusNotFound, Body: http.NoBody}, nil
-	}
-	var events strings.Builder
-	for _, row := range (*s)[0] {
-		data, _ := json.Marshal(row)
-		events.WriteString("event: stored\ndata: " + string(data) + "\n\n")
-	}
-	if len(*s) > 1 {
-		*s = (*s)[1:]
-	}
-	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(events.String()))}, nil
+func (m mockNode) RoundTrip(r *http.Request) (*http.Response, error) {
+	response := httptest.NewRecorder()
+	m(response, r)
+	return response.Result(), nil
 }
 
-// run follows a node for ten minutes, and returns what the command printed and logged.
-func run(t *testing.T, members *storetest.Network, network string, node streams) (printed, logged string, err error) {
-	t.Helper()
-	roster, err := readRoster(spellings(members.Roster)["0x checksum"])
-	if err != nil {
-		t.Fatal(err)
+// serve returns a node with a latest row, which may be empty, and with the rows of each stream. The last ones repeat.
+// Without any, streams are forbidden.
+func serve(latest string, streams ...[]string) mockNode {
+	var mu sync.Mutex
+	return func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		switch isStream := r.URL.Path == "/v1/stream"; {
+		case !isStream && latest != "":
+			fmt.Fprintf(w, `{"proof":%s}`, latest)
+		case !isStream:
+			w.WriteHeader(http.StatusNotFound)
+		case len(streams) == 0:
+			w.WriteHeader(http.StatusForbidden)
+		default:
+			for _, row := range streams[0] {
+				fmt.Fprintf(w, "event: stored\ndata: %s\n\n", row)
+			}
+			streams = streams[min(1, len(streams)-1):]
+		}
 	}
-	c, err := client.New("http://node.invalid:9000", client.Config{
-		Network: network, Roster: roster, MaxAge: 2 * time.Minute, HTTPClient: &http.Client{Transport: &node},
-	})
+}
+
+// run follows a node for five minutes, and returns the whole prices that the command printed, and its log.
+func run(t *testing.T, config client.Config, node mockNode) (prices, logged string, err error) {
+	t.Helper()
+	var out, logs strings.Builder
+	logger := log.New(&logs, "", 0)
+	config.HTTPClient = newHTTPClient(node, logger)
+	c, err := client.New("http://app:hunter2@node.invalid:9000", config)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	defer time.AfterFunc(10*time.Minute, cancel).Stop()
-	var out, logs strings.Builder
-	err = follow(ctx, c, "ETH-USD", &out, log.New(&logs, "", 0))
-	return out.String(), logs.String(), err
+	defer time.AfterFunc(5*time.Minute, cancel).Stop()
+	err = follow(ctx, c, "ETH-USD", &out, logger)
+	return regexp.MustCompile(`ETH-USD (\d+)\S*, observed \S+ ago\n`).ReplaceAllString(out.String(), "$1 "), logs.String(), err
 }
 
-func TestFollowOutlastsAForgedRowAndReportsExpiry(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		members, now := storetest.FixedNetwork(t, "acme", 3, 3), consensus.Round(time.Now().Unix())
-		first := members.Certify(t, now-60, 3000).Row("acme", "ETH-USD")
-		second := members.Certify(t, now, 4000).Row("acme", "ETH-USD")
-		forged := second
-		forged.Price = first.Price
-		printed, logged, err := run(t, members, "acme", streams{{first, forged}, {first, second}})
-		if lines := strings.Split(strings.TrimSpace(printed), "\n"); len(lines) != 2 ||
-			!message.Mentions(lines[0], "ETH-USD 3000.01, observed…ago") || !message.Mentions(lines[1], "ETH-USD 4000.01, observed…ago") {
-			t.Errorf("printed %q, want 3000.01 and then 4000.01", printed)
-		}
-		if !strings.Contains(logged, "id does not match") || !strings.Contains(logged, "stale") || !errors.Is(err, context.Canceled) {
-			t.Errorf("logged %q and returned %v, want the forgery and the expiry logged, and no early end", logged, err)
-		}
-	})
-}
-
-func TestWrongNetworkEndsTheRun(t *testing.T) {
+func TestFollow(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		members := storetest.FixedNetwork(t, "acme", 3, 3)
-		row := members.Certify(t, consensus.Round(time.Now().Unix()), 3000).Row("acme", "ETH-USD")
-		printed, _, err := run(t, members, "other", streams{{row}})
-		if printed != "" || !errors.Is(err, client.ErrMismatch) || !message.Mentions(err.Error(), `"acme"…"other"`) {
-			t.Errorf("printed %q and returned %v, want only an error that names both networks", printed, err)
+		path := filepath.Join(t.TempDir(), "roster.txt")
+		text := fmt.Appendf(nil, "%s # joined from=1999-01-01T00:00:00Z\n%s\n%s", members.Roster[0], members.Roster[1], members.Roster[2])
+		if err := os.WriteFile(path, text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		roster, err := readRoster([]string{path})
+		if err != nil {
+			t.Fatal(err)
+		}
+		row := func(age time.Duration, price int) string {
+			round := consensus.Round(time.Now().Add(-age).Truncate(time.Minute).Unix())
+			data, _ := json.Marshal(members.Certify(t, round, price).Row("acme", "ETH-USD"))
+			return string(data)
+		}
+		afterForgery := func(old, forged string) func() mockNode {
+			return func() mockNode {
+				first, second := row(time.Minute, 3000), row(0, 4000)
+				return serve("", []string{first, strings.Replace(second, old, forged, 1)}, []string{first, second})
+			}
+		}
+		latestAged := func(age time.Duration) func() mockNode {
+			return func() mockNode { return serve(row(age, 3000), nil) }
+		}
+		redirected := func() mockNode {
+			target := serve(row(0, 3000), nil)
+			return func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Port() == "9000" {
+					http.Redirect(w, r, "http://node.invalid:9001"+r.URL.RequestURI(), http.StatusTemporaryRedirect)
+				} else if r.Header.Get("Authorization") == "" {
+					target(w, r)
+				}
+			}
+		}
+		down := func() mockNode {
+			return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
+		}
+
+		for _, c := range []struct {
+			name           string
+			maxAge         time.Duration
+			node           func() mockNode
+			prices, logged string
+		}{
+			{"forged price", time.Hour, afterForgery(`"price":"4`, `"price":"5`), "3000 4000 ", "id does not match"},
+			{"forged network", time.Hour, afterForgery(`"acme"`, `"evil"`), "3000 4000 ", `"evil"`},
+			{"expiry", 2 * time.Minute, latestAged(0), "3000 ", "stale…old…2m0s"},
+			{"stale at the start", 2 * time.Minute, latestAged(3 * time.Minute), "", "stale…old…2m0s"},
+			{"daily price", defaultMaxAge, latestAged(24*time.Hour + time.Minute), "3000 ", ""},
+			{"older than a daily price", defaultMaxAge, latestAged(26 * time.Hour), "", "26h…old"},
+			{"forbidden stream", time.Hour, func() mockNode { return serve(row(0, 3000)) }, "3000 ", "403"},
+			{"redirect without the password", time.Hour, redirected, "3000 ", ""},
+			{"outage", defaultMaxAge, down, "", "/v1/stream…502"},
+		} {
+			prices, logged, err := run(t, client.Config{Network: "acme", Roster: roster, MaxAge: c.maxAge}, c.node())
+			if prices != c.prices || !message.Mentions(logged, c.logged) || !errors.Is(err, context.Canceled) {
+				t.Errorf("%s: printed %q, logged %.300q and returned %v; want %q, a log with %q, and no early end",
+					c.name, prices, logged, err, c.prices, c.logged)
+			}
+		}
+
+		prices, _, err := run(t, client.Config{Network: "other", Roster: roster, MaxAge: time.Hour}, latestAged(0)())
+		if prices != "" || !errors.Is(err, client.ErrMismatch) || !message.Mentions(err.Error(), `"acme"…"other"`) {
+			t.Errorf("wrong network: printed %q and returned %v, want only an error that names both networks", prices, err)
 		}
 	})
 }
