@@ -12,11 +12,15 @@ import (
 // membership lookups go through it. The result is a snapshot, and does not change when a new roster file is
 // loaded.
 func (p *Policy) Members() *roster.Roster {
-	if p.Dated != nil {
-		return p.Dated.Current()
+	if _, isFallback := p.Dated.(fallback); p.Dated == nil || isFallback && len(p.Roster) > 0 {
+		return roster.Plain(p.Roster, p.Quorum)
 	}
-	return roster.Plain(p.Roster, p.Quorum)
+	return p.Dated.Current()
 }
+
+// fallback marks a Policy.Dated that the program didn't set itself, and so must not override a Roster that it does set.
+// node.Policy creates it.
+type fallback interface{ IsFallback() }
 
 // In returns the members and the quorum of a round.
 func (p *Policy) In(round Round) roster.Term { return p.Members().At(round.Start()) }

@@ -66,13 +66,13 @@ func loadEnvironment(ctx context.Context, cfg config.Config, parts Parts) (envir
 // Policy returns the consensus policy that the settings define. If they have no roster, it accepts any key.
 //
 // If cfg only names a roster file, as it does after config.Parse, Policy reads the file. If that fails, the policy
-// accepts no key. To get the error, use config.Load or roster.Open.
+// accepts no key. To get the error, use config.Load or roster.Open. A Roster or Dated that you then set replaces the file.
 func Policy(cfg config.Config) consensus.Policy {
 	var dated roster.Source // avoid a non-nil interface that holds a nil pointer
 	if cfg.Roster != nil {
 		dated = cfg.Roster
 	} else if cfg.SignersFile != "" && len(cfg.Signers) == 0 {
-		dated = readRosterOrNobody(cfg)
+		dated = fallbackRoster{readRosterOrNobody(cfg)}
 	}
 	return consensus.Policy{
 		Network:            cfg.Network,
@@ -89,6 +89,11 @@ func Policy(cfg config.Config) consensus.Policy {
 		Dated:              dated,
 	}
 }
+
+// fallbackRoster gives way to a plain list in Policy.Roster; see Policy.Members.
+type fallbackRoster struct{ roster.Source }
+
+func (fallbackRoster) IsFallback() {}
 
 func readRosterOrNobody(cfg config.Config) *roster.Roster {
 	file, err := roster.Open(cfg.SignersFile, cfg.MinimumSignerCount, time.Now())

@@ -33,6 +33,10 @@ func TestPolicyReadsRosterFileThatParseOnlyNames(t *testing.T) {
 	if term := policy.At(time.Now()); !term.Has(member) || term.Has(outsider) || term.Quorum != 1 {
 		t.Errorf("got %+v, want the file's one member and its quorum of 1", term)
 	}
+	policy.Roster = []signing.Address{outsider}
+	if term := policy.At(time.Now()); term.Has(member) || !term.Has(outsider) || term.Quorum != 3 {
+		t.Errorf("got %+v, want the list that the program has set, and the default quorum", term)
+	}
 }
 
 func TestNodeWithMembersNeedsQuorum(t *testing.T) {

@@ -153,10 +153,13 @@ func TestLoadRejectsASecretThatIsOnlyANewline(t *testing.T) {
 
 func TestParseRejectsANewlineThatWouldOpenTheNetwork(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"GP_NETWORKKEY", "GP_SIGNERS"} {
+	for _, name := range []string{"GP_NETWORKKEY", "GP_SIGNERS", "GP_ROSTERFILE"} {
 		if _, err := config.Parse(map[string]string{name: "\n"}); !isSingleError(err, name, "only a newline") {
 			t.Errorf("%s: got %v, want one error that it is only a newline", name, err)
 		}
+	}
+	if _, err := config.Parse(map[string]string{"GP_ROSTERFILE": "roster.txt", "GP_SIGNERS": "\n", "GP_NETWORKKEY": "\n"}); err != nil {
+		t.Errorf("with a roster: got %v, want no error", err)
 	}
 }
 

@@ -229,7 +229,9 @@ func Parse(settings map[string]string) (Config, error) {
 	}
 	r.fillDefaults()
 	c := p.parseConfig(&r)
-	p.rejectLoneNewline(&r.NetworkKey, &r.Signers)
+	if len(c.Signers) == 0 && c.SignersFile == "" { // anyone could sign
+		p.rejectLoneNewline(&r.NetworkKey, &r.Signers, &r.RosterFile)
+	}
 	p.checkRelations(&r, &c)
 	c.warnings = p.warnings
 	return c, p.err()
