@@ -21,7 +21,7 @@
 //	}
 //
 // [roster.Open] reads the members from the network's roster file. For many rows, reuse the Verifier, which caches
-// signatures. It doesn't check that a price is recent, so compare row.Round().Start() with the clock.
+// signatures. It doesn't check the pair or the age, so check row.Pair, and compare row.Round().Start() with the clock.
 //
 // # The protocol
 //

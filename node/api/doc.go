@@ -1,8 +1,8 @@
 // Package api is a node's HTTP API, with a low-level [Client] for all its routes.
 //
 // To read or stream prices, use [github.com/gossip-price/gossip-price/node/client] instead. That package verifies
-// every price, and links far fewer modules. This one verifies nothing, so use it for what isn't signed, such as
-// [Client.Candles], or any route through [Client.Get]:
+// every price, and links far fewer modules. This package's Client verifies nothing, so use it for data that isn't
+// signed. [Client.Candles] reads candles, and [Client.Get] reads any JSON route:
 //
 //	var result struct{ Checks []health.Check }
 //	if err := api.NewClient(nodeURL).Get(ctx, "/v1/checks", nil, &result); err != nil {

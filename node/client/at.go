@@ -12,14 +12,14 @@ const (
 	signingPoll = 500 * time.Millisecond
 )
 
-// At returns the last price whose round started at or before t. Config.MaxAge counts back from t. A node can withhold
-// a round, so MaxAge also limits which earlier price it can return instead. At the start of a round, At waits up to
-// about 3 seconds for the new price.
+// At returns the last price whose round started at or before t. Config.MaxAge counts back from t. A faulty node can
+// withhold that price and return an earlier one, but only within MaxAge. If the round that contains t has just
+// started, At waits up to about 3 seconds for its price.
 //
 // The price at a recent time can still change. final is the node's unsigned claim that it no longer can. To settle
-// a trade, repeat the call until final is true, also after [ErrStale], because a newer price may be on its way. If
-// the final price is too old, At returns true along with ErrStale. Give ctx a deadline, because an older node never
-// reports final.
+// a trade, repeat the call until final is true. Retry after [ErrStale] too, because a newer price may still arrive.
+// If the final price is too old, final is true and the error is ErrStale. Give ctx a deadline, because a node that
+// runs an older release never reports a final price.
 //
 //	for {
 //		p, final, err := c.At(ctx, "ETH-USD", tradeTime)

@@ -19,7 +19,7 @@ type Config struct {
 	Roster []byte
 
 	// MaxAge is how old a price may be, counted from the start of its round. It is required because a faulty node
-	// can replay an old price with valid signatures. Choose a few times the longest interval between the network's
+	// can replay an old price with valid signatures. Choose a value well above the longest time between the network's
 	// prices. To verify rows of any age, use math.MaxInt64.
 	MaxAge time.Duration
 
@@ -36,8 +36,8 @@ type Config struct {
 	// a stream. Redirects are followed only if its CheckRedirect is set, because they would reveal Header to
 	// another server.
 	//
-	// The default closes each connection after one request, and uses HTTPS_PROXY if it can't reach an https node
-	// directly. To reuse connections, set it to http.DefaultClient.
+	// If HTTPClient is nil, each request opens a new connection, and HTTPS_PROXY is the fallback for an https node
+	// that can't be reached directly. To reuse connections, set HTTPClient to http.DefaultClient.
 	HTTPClient *http.Client
 }
 

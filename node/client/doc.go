@@ -1,8 +1,8 @@
 // Package client reads verified prices from a gossip-price node or mirror. Applications start here.
 //
-// A node can return anything, so a [Client] checks the signatures, network, pair and age of every price, and returns
-// only what the network's members signed. For that it needs the roster, the file that lists those members. Get the
-// roster from the network's operators, not from the node.
+// A [Client] doesn't trust the node. It checks every price's network, pair and age, and that a quorum of the network's
+// members signed it. For that it needs the roster, the file that lists those members. Get the roster from the
+// network's operators, not from the node.
 //
 //	roster, err := os.ReadFile(rosterPath)
 //	if err != nil {
@@ -23,8 +23,8 @@
 //
 // # Stream prices
 //
-// [Client.Stream] follows one or several pairs, and reconnects as needed. If a pair has no fresh price, the stream
-// reports [ErrStale] and continues. Any other error ends it.
+// [Client.Stream] follows one or more pairs, and reconnects as needed. If a pair has no fresh price, the stream
+// yields [ErrStale] and continues. Any other error ends it.
 //
 //	for p, err := range c.Stream(ctx, "ETH-USD", "BTC-USD") {
 //		switch {
@@ -39,14 +39,18 @@
 //
 // # Past prices
 //
-// [Client.At] returns the price at a time, and tells whether that price is final. [Client.Range] lists the prices
-// between two times. [Price.Row] returns a price with its signatures, which a [Verifier] can check later without a
-// node.
+// The network signs prices in rounds, which start at fixed intervals. [Client.At] returns the price at a given time,
+// and reports whether that price is final. [Client.Range] lists the prices between two times.
+//
+// # Offline verification
+//
+// A row is a price with its signatures, as JSON. [Price.Row] returns one, and a [Verifier] can check it later without
+// a node.
 //
 // # Errors
 //
-// Each error's message suggests a fix. Unless it is the error of your context, it matches exactly one kind with
-// errors.Is, such as [ErrStale] or [ErrConnection]. It may also match [ErrHalted].
+// Test errors with errors.Is. If your context ends, you get its error. Any other error matches exactly one kind, such
+// as [ErrStale] or [ErrConnection], and may also match [ErrHalted].
 //
 // # Other packages for applications
 //

@@ -20,8 +20,8 @@ var (
 	ErrFuture     = errors.New("future")     // the price is dated ahead of this machine's clock
 )
 
-// ErrHalted matches in addition to [ErrStale] or [ErrHTTP] if the node blames a halt, such as a closed market. That is
-// only the node's claim, because halts aren't signed.
+// ErrHalted matches in addition to [ErrStale] or [ErrHTTP] if the node reports that the pair is halted, for example
+// because its market is closed. That is only the node's claim, because halts aren't signed.
 var ErrHalted = errors.New("halted")
 
 // HTTPStatus returns the status code of an error that matches [ErrHTTP], and 0 for any other error.

@@ -21,8 +21,8 @@ const (
 	maxCursor     = 512 // bytes
 )
 
-// Range yields the prices of a pair whose rounds started at or after from and before to, newest first. It fetches
-// pages as needed, and ignores Config.MaxAge. An error is the last item, and means that the range is incomplete.
+// Range yields a pair's prices with from <= RoundTime < to, newest first. It fetches pages as needed, and ignores
+// Config.MaxAge. An error ends the sequence, and means that the range is incomplete.
 //
 //	for p, err := range c.Range(ctx, "ETH-USD", time.Now().Add(-time.Hour), time.Now()) {
 //		if err != nil {

@@ -11,14 +11,15 @@ import (
 // in ascending order of round, but rounds can be skipped. The stream reconnects until ctx is done, and polls while it
 // can't connect.
 //
-// When a pair's price gets older than Config.MaxAge, or its first price doesn't arrive within a few seconds, the
-// stream yields an error that matches [ErrStale], with a Price that has only its Pair set. Stop using that pair's
-// last price. The error says why, and repeats about once per MaxAge until the pair has a new price. The stream
-// continues meanwhile, even if the cause is a wrong address or an unknown pair, so leave the loop if you want to
-// give up or switch to another node.
+// A pair is stale when its price gets older than Config.MaxAge, or its first price doesn't arrive within a few
+// seconds. The stream then yields [ErrStale], with a Price that has only its Pair set. Stop using that pair's last
+// price. The error gives the cause, and repeats about once per MaxAge until the pair has a new price.
 //
-// Any other error is the last item: an invalid row, a permanent HTTP error such as 401, or the error of ctx. However
-// the loop ends, the stream closes its connection and leaves no goroutine behind.
+// The stream continues after ErrStale, even if the node is unreachable or the pair is unknown. To give up or switch
+// to another node, leave the loop.
+//
+// Any other error ends the stream: an invalid row, a permanent HTTP error such as 401, or the error of ctx. When the
+// loop ends, the stream closes its connection and leaves no goroutine behind.
 func (c *Client) Stream(ctx context.Context, pairs ...string) iter.Seq2[Price, error] {
 	pairs = withoutDuplicates(pairs)
 	return sequence(func(emit emitFunc) error {

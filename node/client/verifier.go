@@ -68,9 +68,11 @@ func parseRoster(text []byte, quorum int) (*roster.Roster, error) {
 	return nil, errorf(ErrRoster, "invalid roster: %w", err)
 }
 
-// Verify returns the price in a row, if a quorum signed it for the network and the pair, and it is within
-// Config.MaxAge. The row is JSON: from [Price.Row], from Postgres's row_to_json, the "proof" of /v1/prices/latest, or
-// one of the "prices" of /v1/prices. Use the result instead of the row's own fields, some of which aren't signed.
+// Verify checks a row's signatures, network, pair and age, and returns its price. Use that price instead of the row's
+// own fields, some of which aren't signed. The age counts back from now, so raise Config.MaxAge to verify old rows.
+//
+// The row is JSON from [Price.Row] or Postgres's row_to_json, the "proof" in /v1/prices/latest, or an element of
+// "prices" in /v1/prices.
 func (v *Verifier) Verify(row []byte, pair string) (Price, error) {
 	if err := v.checkUsage(pair); err != nil {
 		return Price{}, err
