@@ -21,7 +21,8 @@ var (
 )
 
 // ErrHalted matches in addition to [ErrStale] or [ErrHTTP] if the node reports that the pair is halted, for example
-// because its market is closed. That is only the node's claim, because halts aren't signed.
+// because its market is closed. That is only the node's claim, because halts aren't signed. If dozens of
+// pairs of a stream expire together, some are reported before the node has been asked, and so without ErrHalted.
 var ErrHalted = errors.New("halted")
 
 // HTTPStatus returns the status code of an error that matches [ErrHTTP], and 0 for any other error.

@@ -12,18 +12,19 @@ import (
 )
 
 const (
-	fetchTurn  = 2 * time.Second // short, because the caller may be holding an expired price
-	listenTurn = 250 * time.Millisecond
-	quickRetry = 250 * time.Millisecond
-	startTime  = 3 * time.Second // how long the first price may take, plus pollPerPair for each pair
+	fetchTurn    = 2 * time.Second // short, because the caller may be holding an expired price
+	listenTurn   = 250 * time.Millisecond
+	quickFailure = 300 * time.Millisecond // a request that fails this fast is retried after as long again
+	startTime    = 3 * time.Second        // how long the first price may take, plus pollPerPair for each pair
 )
 
 // follower is the loop of a stream. It has one rule: each pair has a deadline, by which the caller gets either a new
 // price or an ErrStale. A price moves the deadline to its expiry, and an ErrStale moves it on by the maximum age.
 //
 // A pair that is overdue isn't reported at once, because a connection can die silently, and a slow caller leaves fresh
-// prices unread. It first gets one turn of fetching and one of listening. Turns are short, so that neither kind
-// starves the other.
+// prices unread. First comes one turn of fetching, which all overdue pairs share, and one of listening. Turns are
+// short, so that neither kind starves the other, and a report is never much delayed. But before a pair's first price
+// nothing can expire, so there is no such hurry.
 //
 // A follower runs on the caller's goroutine, and verifies each price just before it emits it, so that a price can't
 // expire in between.
@@ -49,6 +50,8 @@ type watch struct {
 	fetchedAt  time.Time // when the last request began
 	problem    error     // why the last request found no fresh price, or nil
 }
+
+func (w *watch) hasHadPrice() bool { return !w.round.IsZero() }
 
 func newFollower(c *Client, s *subscription, emit emitFunc) *follower {
 	f := &follower{client: c, subscription: s, emit: emit, patience: startTime + time.Duration(len(s.pairs))*pollPerPair}
@@ -135,20 +138,24 @@ func (f *follower) fetchPair(ctx context.Context, w *watch) error {
 	return err
 }
 
-// latestWithRetry retries once after a quick failure, so that one failed request doesn't make a pair stale. It ends
-// at most fetchTurn after the next deadline, so that a node that hangs can't delay a report any longer.
+// latestWithRetry retries once after a quick failure, so that one failed request doesn't make a pair stale.
 func (f *follower) latestWithRetry(ctx context.Context, pair string) (Price, error) {
 	start := time.Now()
-	untilDeadline := f.client.node.http.Timeout
-	for _, w := range f.watches {
-		untilDeadline = min(untilDeadline, w.deadline.remaining())
+	p, err := f.client.latest(ctx, pair, f.timeout())
+	if isOutage(err) && time.Since(start) < quickFailure && global.Wait(ctx, quickFailure) {
+		return f.client.latest(ctx, pair, f.timeout())
 	}
-	timeout := max(untilDeadline, 0).Round(time.Millisecond) + fetchTurn
-	p, err := f.client.latest(ctx, pair, timeout)
-	if !isOutage(err) || time.Since(start) >= fetchTurn/2 || !global.Wait(ctx, quickRetry) {
-		return p, err
+	return p, err
+}
+
+// timeout returns the time limit for a request. A node that hangs may delay the report of an expired price only by
+// fetchTurn.
+func (f *follower) timeout() time.Duration {
+	untilExpiry := f.client.node.http.Timeout
+	for _, w := range f.filter((*watch).hasHadPrice) {
+		untilExpiry = min(untilExpiry, w.deadline.remaining())
 	}
-	return f.client.latest(ctx, pair, timeout-fetchTurn/2)
+	return max(untilExpiry, 0).Round(time.Millisecond) + fetchTurn
 }
 
 // postponeFetches records an outage as the reason why the remaining pairs have no new price.
@@ -160,7 +167,8 @@ func (f *follower) postponeFetches(outage error) {
 	f.outages++
 	f.fetchAt = time.Now().Add(delay)
 	for _, w := range f.watches {
-		if w.needsFetch || w.deadline.hasPassed() && w.problem == nil {
+		isUnexplained := w.deadline.hasPassed() && w.problem == nil // it has expired during the failed request
+		if w.needsFetch || isUnexplained {
 			w.needsFetch, w.problem = true, outage
 		}
 	}
@@ -237,12 +245,13 @@ func (f *follower) emitIfNew(ctx context.Context, w *watch, p Price) error {
 }
 
 func (f *follower) reportIfOverdue(ctx context.Context, w *watch) error {
-	if ctx.Err() != nil || !w.deadline.hasPassed() {
+	isUnasked := w.needsFetch && w.problem == nil
+	if ctx.Err() != nil || !w.deadline.hasPassed() || (isUnasked && !w.hasHadPrice()) {
 		return ctx.Err()
 	}
 	w.deadline = deadlineAt(time.Now().Add(max(f.client.verifier.maxAge, f.patience)))
 	problem, _ := errors.AsType[*clientError](w.problem)
-	problem = cmp.Or(problem, errorf(ErrStale, "check the node or raise the maximum age"))
+	problem = cmp.Or(problem, errorf(ErrStale, "no newer one has arrived in time, and the reason isn't known yet"))
 	return f.emit(Price{Pair: w.pair}, &clientError{
 		kind: ErrStale, halted: problem.halted,
 		detail: fmt.Errorf("the %s price is stale or missing: %w", w.pair, problem.detail),

@@ -13,13 +13,14 @@ import (
 //
 // A pair is stale when its price gets older than Config.MaxAge, or its first price doesn't arrive within a few
 // seconds. The stream then yields [ErrStale], with a Price that has only its Pair set. Stop using that pair's last
-// price. The error gives the cause, and repeats about once per MaxAge until the pair has a new price.
+// price. The error gives the cause, and repeats about once per MaxAge until the pair has a new price. With
+// many pairs, allow 0.2 seconds per pair for the first prices, and between the repeats.
 //
 // The stream continues after ErrStale, even if the node is unreachable or the pair is unknown. To give up or switch
 // to another node, leave the loop.
 //
-// Any other error ends the stream: an invalid row, a permanent HTTP error such as 401, or the error of ctx. When the
-// loop ends, the stream closes its connection and leaves no goroutine behind.
+// Any other error ends the stream: an invalid row, a permanent HTTP error such as 401 (but not 429), or the error of
+// ctx. When the loop ends, the stream closes its connection and leaves no goroutine behind.
 func (c *Client) Stream(ctx context.Context, pairs ...string) iter.Seq2[Price, error] {
 	pairs = withoutDuplicates(pairs)
 	return sequence(func(emit emitFunc) error {

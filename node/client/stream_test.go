@@ -159,6 +159,33 @@ func TestStalePairs(t *testing.T) {
 	})
 }
 
+// Fetching the first prices takes longer than usual, but the caller holds no price that could expire meanwhile.
+func TestSlowStartIsNotStale(t *testing.T) {
+	t.Parallel()
+	r := routes{streamTwo: {openStream}, latestETH: {latest(shared.Rounds[0])}, latestBTC: {latest(shared.BTCRounds[0])}}
+	inVirtualTime(t, "slow node", r, func(t *testing.T, node *mockNode) {
+		c := node.client(t, func(c *client.Config) {
+			inner := c.HTTPClient.Transport
+			c.HTTPClient.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+				global.Wait(r.Context(), 3*time.Second)
+				return inner.RoundTrip(r)
+			})
+		})
+		follow(t, c, "ETH-USD", "BTC-USD").expect("0.5, 0.25", 10*time.Second)
+	})
+	inVirtualTime(t, "slow caller", r, func(t *testing.T, node *mockNode) {
+		node.set("stream?pairs=ETH-USD,BTC-USD,NONE-USD", openStream)
+		stream := follow(t, node.client(t), "ETH-USD", "BTC-USD", "NONE-USD")
+		for _, want := range []string{"0.5", "0.25", "NONE-USD stale"} {
+			stream.expect(want, time.Minute)
+			global.Wait(t.Context(), 5*time.Second)
+		}
+		if !strings.Contains(stream.err.Error(), "no price yet") {
+			t.Errorf("got %q, want the node's reason", stream.err)
+		}
+	})
+}
+
 // A closed market has many pairs without a price. Asking about them must stay below a proxy's rate limit.
 func TestManyStalePairsAreRequestedSlowly(t *testing.T) {
 	t.Parallel()
