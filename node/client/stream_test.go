@@ -130,8 +130,8 @@ func TestStalePairs(t *testing.T) {
 	oneFails := routes{streamTwo: {{Body: "id: 1\n\n", Then: "repeat"}}, latestETH: {halted(shared.StaleRow)}, latestBTC: {{Status: 500}}}
 	inVirtualTime(t, "a pair that fails doesn't hide another's halt", oneFails, func(t *testing.T, node *mockNode) {
 		stream := follow(t, node.client(t), "ETH-USD", "BTC-USD")
-		for minutes := range time.Duration(3) {
-			stream.expect("ETH-USD halted, BTC-USD stale", start+time.Second+minutes*61*time.Second)
+		for _, later := range []time.Duration{0, 61 * time.Second, 122 * time.Second} {
+			stream.expect("ETH-USD halted, BTC-USD stale", start+time.Second+later)
 		}
 	})
 	inVirtualTime(t, "an unknown pair is reported at the start", both, func(t *testing.T, node *mockNode) {
