@@ -255,6 +255,20 @@ func TestStreamConnections(t *testing.T) {
 		node.push(rows[2], rows[3])
 		follow(t, node.client(t), "ETH-USD").expect("0.5, 1.5, 2.5, 3.5", 10*time.Second)
 	})
+	for name, down := range map[string]response{"unreachable": {Then: "drop"}, "behind a proxy": {Status: 502}} {
+		r := routes{streamETH: {down}, latestETH: {down}}
+		inVirtualTime(t, "a node that was down is used again promptly: "+name, r, func(t *testing.T, node *mockNode) {
+			stream := follow(t, node.client(t, func(c *client.Config) { c.MaxAge = time.Hour }), "ETH-USD")
+			stream.expect("ETH-USD stale", 5*time.Second)
+			for i, row := range rows {
+				node.set(streamETH, down)
+				node.set(latestETH, down)
+				back := time.Duration(i+1) * 5 * time.Minute
+				time.AfterFunc(back-time.Since(stream.start), func() { node.set(latestETH, latest(row)) })
+				stream.expect(fmt.Sprintf("%d.5", i), back+3*time.Second)
+			}
+		})
+	}
 	onlyStream := routes{streamETH: {openStream}, latestETH: {{Status: http.StatusForbidden}}}
 	inVirtualTime(t, "a proxy may allow only the stream", onlyStream, func(t *testing.T, node *mockNode) {
 		node.push(rows[1])

@@ -66,11 +66,14 @@ func (s *subscription) run(ctx context.Context) {
 	for {
 		start := time.Now()
 		s.startsAfresh, s.hadRow = s.lastID == "", false
-		if err := s.receive(ctx); err != nil && !isOutage(err) {
+		err := s.receive(ctx)
+		if err != nil && !isOutage(err) {
 			s.send(ctx, message{kind: streamFailed, err: err})
 			return
 		}
-		if s.hadRow || time.Since(start) > maxRetry {
+		// Backing off spares a busy node. For one that is down, it would only delay the first price after a restart.
+		isNodeDown := errors.Is(err, ErrConnection) || HTTPStatus(err) == http.StatusBadGateway
+		if isNodeDown || s.hadRow || time.Since(start) > maxRetry {
 			s.resetBackoff()
 		}
 		// A stream that worked gets a chance to resume, because the latest price would supersede the replayed ones.
