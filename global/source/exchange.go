@@ -25,7 +25,7 @@ type Exchange struct {
 	Address string            // base URL
 	Quotes  string            // usual quote currencies, separated by spaces; empty means any
 	Names   map[string]string // the exchange's own names for symbols, where they differ
-	Unknown string            // regular expression that matches the JSON response for an unlisted pair
+	Unknown string            // regular expression that matches the JSON response for an unknown or delisted pair
 	One     Call              // the call for a single pair
 	All     Call              // the bulk call for all pairs (or all in one quote currency); may be zero
 	Limit   Limit             // rate limit shared by both calls; zero if unknown
@@ -100,7 +100,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Address:    "https://api.exchange.coinbase.com",
 			Quotes:     allQuotes,
 			Names:      coinbaseNames(),
-			Unknown:    "NotFound",
+			Unknown:    "NotFound|delisted products",
 			Limit:      Limit{Requests: 10, Per: time.Second},
 			Commercial: "reportedly requires written consent (Market Data Terms of Use)",
 			One: Call{
@@ -114,7 +114,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Quotes:     allQuotes,
 			Names:      map[string]string{"BTC": "XBT", "DOGE": "XDG"},
 			renamed:    map[string]string{"LUNA": "LUNA2", "LUNC": "LUNA", "USTC": "UST"},
-			Unknown:    "EQuery:Unknown",
+			Unknown:    "EQuery:Unknown|EQuery:Invalid asset pair",
 			Limit:      Limit{Requests: 1, Per: time.Second},
 			Commercial: "requires permission (marketdata@kraken.com)",
 			One: Call{

@@ -118,6 +118,38 @@ type listingCase struct {
 	body, want string
 }
 
+// marketErrors are further responses to a request for one pair. A delisted market is not listed, whereas one that is
+// halted or under maintenance is down.
+var marketErrors = map[string][]listingCase{
+	"coinbase-exchange": {
+		{400, `{"message":"Not allowed for delisted products"}`, isUnlisted},
+		{404, `{"message":"Not allowed for delisted products"}`, isUnlisted},
+		{503, `{"message":"Not allowed for delisted products"}`, isDown},
+		{400, `{"message":"Cancel only mode"}`, isDown},
+	},
+	"kraken": {
+		{200, `{"error":["EQuery:Invalid asset pair"]}`, isUnlisted},
+		{200, `{"error":["EGeneral:Invalid arguments"]}`, isDown},
+		{200, `{"error":["EService:Market in cancel_only mode"]}`, isDown},
+	},
+	"bitstamp":  {{200, `{"error":"Bitstamp.net is under scheduled maintenance."}`, isDown}},
+	"gemini":    {{500, `{"result":"error","reason":"Maintenance"}`, isDown}},
+	"bitfinex":  {{500, `["error",20060,"maintenance"]`, isDown}},
+	"cryptocom": {{200, `{"code":9010001,"message":"SYSTEM_MAINTENANCE"}`, isDown}},
+	"binance":   {{200, `{"code":1,"msg":"System is under maintenance."}`, isDown}},
+	"okx":       {{200, `{"code":"50001","data":[]}`, isDown}},
+	"bybit": {
+		{200, `{"retCode":10001,"retMsg":"Not supported symbols","result":{}}`, isUnlisted},
+		{200, `{"retCode":10006,"retMsg":"Too many visits!","result":{}}`, isDown},
+	},
+	"gate": {{400, `{"label":"INVALID_CURRENCY","message":"currency ETH is delisted"}`, isUnlisted}},
+	"htx": {
+		{200, `{"status":"error","err-code":"invalid-parameter","err-msg":"symbol trade not open now"}`, isDown},
+		{200, `{"status":"error","err-code":"base-symbol-trade-disabled","data":null}`, isDown},
+		{200, `{"status":"error","err-code":"system-maintenance","data":null}`, isDown},
+	},
+}
+
 // casesOfAnyCall returns responses about ETH. The others are healthy markets that accompany it.
 func casesOfAnyCall(f format, others ...string) []listingCase {
 	with := func(market string) string { return f.with(append([]string{market}, others...)...) }
@@ -172,6 +204,7 @@ func TestOneRuleDecidesWhetherAPairIsListed(t *testing.T) {
 			cases := append(casesOfAnyCall(cmp.Or(d.one, d.all)),
 				listingCase{d.status, d.unknown, isUnlisted},
 				listingCase{403, d.unknown, isDown}, listingCase{429, d.unknown, isDown}, listingCase{503, d.unknown, isDown})
+			cases = append(cases, marketErrors[e.Name]...)
 			switch {
 			case e.Name == "coinbase": // its lists depend on the request
 				cases = append(cases, casesOfList(format{d.one.body, d.all.market})...)
