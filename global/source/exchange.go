@@ -113,7 +113,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Address:    "https://api.kraken.com",
 			Quotes:     allQuotes,
 			Names:      map[string]string{"BTC": "XBT", "DOGE": "XDG"},
-			renamed:    map[string]string{"LUNA": "LUNA2", "LUNC": "LUNA", "USTC": "UST"},
+			renamed:    map[string]string{"LUNA": "LUNA2", "LUNC": "LUNA", "USTC": "UST", "LIT": "LIGHTER"},
 			Unknown:    "EQuery:Unknown|EQuery:Invalid asset pair",
 			Limit:      Limit{Requests: 1, Per: time.Second},
 			Commercial: "requires permission (marketdata@kraken.com)",
@@ -244,6 +244,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Name:           "kucoin",
 			Address:        "https://api.kucoin.com",
 			Quotes:         cryptoQuotes,
+			Names:          map[string]string{"ALT": "KALT"}, // its ALT is AptosLaunch, not AltLayer
 			Unknown:        "200000.*null",
 			isUnknownEmpty: true,
 			One: Call{

@@ -251,6 +251,7 @@ func TestFetchUsesEachExchangesOwnSymbols(t *testing.T) {
 		"bitfinex LUNA-USD": "/v2/ticker/tLUNA2:USD", "bitfinex LUNC-USD": "/v2/ticker/tLUNA:USD",
 		"bitfinex AMPL-USD": "/v2/ticker/tAMPUSD", "bitfinex AMP-USD": "/v2/ticker/t-USD",
 		"kraken USTC-USD": "/0/public/Ticker?pair=USTUSD", "bitfinex USTC-USD": "/v2/ticker/tTERRAUST:USD",
+		"kraken LIT-USD": "/0/public/Ticker?pair=LIGHTERUSD", "kucoin ALT-USDT": "/api/v1/market/orderbook/level1?symbol=KALT-USDT",
 		"binance ETH-USD": "", "okx ETH-EUR": "", "kraken ETH-TRY": "", // the quote currency isn't a usual one
 	} {
 		t.Run(request, func(t *testing.T) {
