@@ -165,7 +165,7 @@ func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 		{"min: 50.0", "max: 50\n    min: 50.0", ":22: pairs.ACME-USD.max: want at least 50.000000000000000001"},
 		{"min: 50.000000000000000001", "min_sources: 2", ":22: pairs.ACME-USD.min_sources: want at most 1"},
 		{"min: 50.000000000000000001", "symbols: {kraken: X}", ":22: pairs.ACME-USD.symbols.kraken: not one of this pair's sources"},
-		{"min: 50.000000000000000001", "symbols: {fund-admin: a&b}", ":22: pairs.ACME-USD.symbols.fund-admin: want the source's symbol"},
+		{"min: 50.000000000000000001", "symbols: {fund-admin: a/b/c}", ":22: pairs.ACME-USD.symbols.fund-admin: want the source's symbol"},
 		{"gate:USDT", "binance:USDC", ":24: pairs.bnb/usd.sources: binance is listed twice"},
 		{"threshold: 1%", "tolerance: 0.25%", ":29: pairs.XYZ-USD.tolerance: it can only widen GP_MAXDEVIATION"},
 		{"threshold: 1%", "tolerance: 25%\n    rule: first", ":29: pairs.XYZ-USD.tolerance: it applies only to the median rule"},

@@ -43,9 +43,13 @@ type document struct {
 	*ticker
 }
 
-// compile fills in the placeholders of a JSONPath expression, and parses it.
+// compile fills in the placeholders of a JSONPath expression, and parses it. Symbols are quoted unless they are
+// valid as they stand.
 func (d document) compile(template string) (*jsonpath.Path, error) {
 	path, err := jsonpath.Parse(d.fill(template))
+	if err != nil || !d.isPlain() {
+		path, err = jsonpath.Parse(d.fill(quotePlaceholders(template)))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is not valid JSONPath: put the symbol in brackets, as in ['{BASE}']", d.fill(template))
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -218,27 +217,6 @@ func (p *parser) checkMarket(ref Ref, pair price.Pair) error {
 	}
 	return fmt.Errorf("%s returns %s, not %s: use a source that prices %s",
 		ref.Name, custom.Pair, ref.Market(pair), pair.Base())
-}
-
-var symbols = regexp.MustCompile(`^(\w[\w.:-]{0,63})(?:/(\w[\w.:-]{0,63}))?$`)
-
-// parseSymbols sets the symbols that override those of the sources in refs.
-func (p *parser) parseSymbols(v value, refs []Ref) {
-	for _, m := range p.members(v, maxItems) {
-		i := slices.IndexFunc(refs, func(r Ref) bool { return strings.EqualFold(r.Name, m.name) })
-		if i < 0 {
-			p.failf(m, "not one of this pair's sources: want the name of one, without a currency")
-			continue
-		}
-		scalar(&p.document, m, func(text string) (string, error) {
-			parts := symbols.FindStringSubmatch(text)
-			if parts == nil {
-				return "", errors.New("want the source's symbol for the base, such as MANTLE, or BASE/QUOTE")
-			}
-			refs[i].Base, refs[i].Quote = parts[1], parts[2]
-			return text, nil
-		})
-	}
 }
 
 // checkUse checks what depends on several parts of the configuration: that GP_SOURCES names real sources,
