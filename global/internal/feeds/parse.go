@@ -32,6 +32,10 @@ type Settings struct {
 	// Secret returns the current value of a ${NAME}. Its errors must not contain the value. Source.Request calls it
 	// too. If it is nil, the file is only validated, and its sources can't be queried.
 	Secret func(name string) (string, error)
+	// Spellings holds each exchange's own names for symbols, such as XBT for BTC.
+	Spellings map[string]map[string]string
+	// Warn, if not nil, is called for each mistake that leaves the file valid.
+	Warn func(Problem)
 }
 
 // parser builds a File.
@@ -40,9 +44,10 @@ type parser struct {
 	Settings
 	file    *File
 	secrets *secrets
-	// Where each source is defined, and where each pair lists its sources.
+	// Where each source is defined, where each pair lists its sources, and where it overrides their symbols.
 	sourceAt map[string]value
 	listAt   map[price.Pair]value
+	symbolAt map[entrySource]value
 }
 
 // Parse parses and validates a feeds file. If it has mistakes, Parse returns them in line order and no File.
@@ -54,6 +59,7 @@ func Parse(text string, s Settings) (*File, []Problem) {
 		secrets:  &secrets{lookUp: s.Secret},
 		sourceAt: map[string]value{},
 		listAt:   map[price.Pair]value{},
+		symbolAt: map[entrySource]value{},
 	}
 	root := p.root(text)
 	if !root.isSet() {
@@ -67,6 +73,7 @@ func Parse(text string, s Settings) (*File, []Problem) {
 		p.addEntry(v)
 	}
 	p.checkUse()
+	p.checkReversed()
 	if len(p.problems) > 0 {
 		slices.SortStableFunc(p.problems, func(a, b Problem) int { return a.Line - b.Line })
 		return nil, p.problems
@@ -119,7 +126,7 @@ func (p *parser) addEntry(v value) {
 		}
 		return n, err
 	}), min(p.Defaults.Minimum, len(feed.Sources)))
-	p.parseSymbols(keys["symbols"], feed.Sources)
+	p.parseSymbols(keys["symbols"], pair, feed.Sources)
 	if err == nil {
 		p.file.entries[pair] = feed
 		p.file.pairs = append(p.file.pairs, pair)

@@ -2,9 +2,12 @@ package feeds
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/gossip-price/gossip-price/global/price"
 )
 
 var (
@@ -16,14 +19,15 @@ var (
 	wordCharacter = regexp.MustCompile(`[\w\pL]`)
 )
 
-// parseSymbols sets the symbols that override those of the sources in refs.
-func (p *parser) parseSymbols(v value, refs []Ref) {
+// parseSymbols sets the symbols that override those of a pair's sources.
+func (p *parser) parseSymbols(v value, pair price.Pair, refs []Ref) {
 	for _, m := range p.members(v, maxItems) {
 		i := slices.IndexFunc(refs, func(r Ref) bool { return strings.EqualFold(r.Name, m.name) })
 		if i < 0 {
 			p.failf(m, "not one of this pair's sources: want the name of one, without a currency")
 			continue
 		}
+		p.symbolAt[entrySource{pair, refs[i].Name}] = m
 		check := checkCustomSymbol
 		if p.isExchange(refs[i].Name) {
 			check = checkExchangeSymbol
@@ -53,4 +57,55 @@ func checkCustomSymbol(symbol string) error {
 			"each of up to 128 characters without quotes, backslashes, commas, brackets or braces")
 	}
 	return nil
+}
+
+// entrySource identifies a source in a pair's entry.
+type entrySource struct {
+	pair price.Pair
+	name string
+}
+
+// checkReversed looks for exchanges whose symbols name the opposite market, in the feeds that the node uses. It rejects
+// those that set a price. The others are removed with a warning, because they would set it as soon as the remaining
+// sources didn't list the pair.
+func (p *parser) checkReversed() {
+	for _, feed := range p.file.Needed(p.Pairs, p.Defaults) {
+		reversed := slices.DeleteFunc(slices.Clone(feed.Sources), func(r Ref) bool { return !p.isReversed(r, feed.Pair) })
+		if len(reversed) == 0 {
+			continue
+		}
+		setsPrice := reversed[0] == feed.Sources[0]
+		if feed.Rule == Median {
+			setsPrice = 2*len(reversed) >= len(feed.Sources)
+		}
+		for _, ref := range reversed {
+			at, market := p.symbolAt[entrySource{feed.Pair, ref.Name}], ref.Market(feed.Pair)
+			mistake := fmt.Sprintf("%s/%s is the reciprocal of %s", ref.Base, ref.Quote, market)
+			fix := fmt.Sprintf("replace %s with a custom source that has 'invert: true', or price %s-%s instead, "+
+				"which also works as a leg", ref.Name, market.Quote(), market.Base())
+			if setsPrice {
+				p.failf(at, "%s: %s", mistake, fix)
+			} else if p.removeSource(feed.Pair, ref.Name) && p.Warn != nil {
+				p.Warn(Problem{Line: at.line, Key: at.key, Text: mistake + ", so the source is ignored: " + fix})
+			}
+		}
+	}
+}
+
+func (p *parser) isReversed(ref Ref, pair price.Pair) bool {
+	means := func(symbol, currency string) bool {
+		return strings.EqualFold(symbol, currency) || strings.EqualFold(symbol, p.Spellings[ref.Name][currency])
+	}
+	market := ref.Market(pair)
+	return p.isExchange(ref.Name) && ref.Quote != "" && means(ref.Base, market.Quote()) && means(ref.Quote, market.Base())
+}
+
+// removeSource removes a source from a pair's entry, and reports whether it was still there.
+func (p *parser) removeSource(pair price.Pair, name string) bool {
+	entry := p.file.entries[pair]
+	count := len(entry.Sources)
+	entry.Sources = slices.DeleteFunc(entry.Sources, func(r Ref) bool { return r.Name == name })
+	entry.Minimum = min(entry.Minimum, len(entry.Sources))
+	p.file.entries[pair] = entry
+	return len(entry.Sources) < count
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/message"
 )
 
@@ -37,6 +38,71 @@ func TestOnlyCustomSourcesTakeProviderSpellings(t *testing.T) {
 			} else if ref := file.Feed("ETH-USD", feeds.Feed{}).Sources[0]; ref.Base != base || ref.Quote != quote {
 				t.Errorf("%s: got the base %q and the quote %q, want %q and %q", text, ref.Base, ref.Quote, base, quote)
 			}
+		}
+	}
+}
+
+// parseReversed parses entries for a node that signs one pair, and also returns the warnings.
+func parseReversed(pair price.Pair, entries string) (_ *feeds.File, problems, warnings []feeds.Problem) {
+	s := settings(3)
+	s.Pairs = []price.Pair{pair}
+	s.Spellings = map[string]map[string]string{"kraken": {"BTC": "XBT"}}
+	s.Warn = func(problem feeds.Problem) { warnings = append(warnings, problem) }
+	file, problems := feeds.Parse(symbolAPI+"pairs: {"+entries+"}", s)
+	return file, problems, warnings
+}
+
+func TestReversedSymbolsThatSetThePriceAreRejected(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		pair          price.Pair
+		entries, want string
+	}{
+		{"USDT-USDC", "USDT-USDC: {sources: [kraken], symbols: {kraken: USDC/USDT}}", "kraken…invert: true…price USDC-USDT"},
+		{"USD-ETH", "USD-ETH: {sources: [gemini, kraken, bitstamp], symbols: {Gemini: eth/Usd}}", "price ETH-USD"},
+		{"USD-ETH", "USD-ETH: {sources: [api, kraken], rule: median, symbols: {kraken: ETH/USD}}", "price ETH-USD"},
+		{"USD-BTC", "USD-BTC: {sources: [kraken], symbols: {kraken: xbt/USD}}", "price BTC-USD"},
+		{"BTC-ETH", "BTC-ETH: {sources: [kraken], symbols: {kraken: ETH/XBT}}", "price ETH-BTC"},
+		{"TRY-USD", "TRY-USD: {sources: [binance:USDT], symbols: {binance: USDT/TRY}}", "of TRY-USDT…price USDT-TRY"},
+		{"TRY-USDT", "TRY-USDT: {symbols: {binance: USDT/TRY}}", "price USDT-TRY"},
+		// As a leg, the entry has only its direct source.
+		{"ETH-USD", "USD-USDT: {sources: [gemini:EUR, api:EUR, kraken], symbols: {kraken: USDT/USD}}", "price USDT-USD"},
+	} {
+		_, problems, _ := parseReversed(c.pair, c.entries)
+		if len(problems) != 1 || problems[0].Line != 2 || !message.Mentions(fmt.Sprint(problems), ".symbols.…reciprocal…"+c.want) {
+			t.Errorf("%s: got the problems %v, want one on line 2 that mentions %s", c.entries, problems, c.want)
+		}
+	}
+}
+
+// Such a file signs the right price, unless the other exchanges don't list the pair and so lose their votes.
+func TestOutvotedReversedSourceIsIgnoredWithAWarning(t *testing.T) {
+	t.Parallel()
+	for entry, want := range map[string]string{
+		"sources: [kraken, gemini, bitstamp], rule: median": "[gemini bitstamp] 2",
+		"sources: [gemini, kraken], rule: first":            "[gemini] 1",
+	} {
+		file, problems, warnings := parseReversed("USD-ETH", "USD-ETH: {"+entry+", symbols: {kraken: ETH/USD}}")
+		if problems != nil || len(warnings) != 1 || !message.Mentions(warnings[0].Text, "reciprocal…ignore…invert: true") {
+			t.Fatalf("%s: got the problems %v and the warnings %v, want only a warning", entry, problems, warnings)
+		}
+		if feed := file.Feed("USD-ETH", feeds.Feed{}); fmt.Sprint(feed.Sources, feed.Minimum) != want {
+			t.Errorf("%s: got the sources %v and the minimum %d, want %s", entry, feed.Sources, feed.Minimum, want)
+		}
+	}
+}
+
+func TestHarmlessSymbolsAreNotTakenForReversed(t *testing.T) {
+	t.Parallel()
+	for _, entries := range []string{
+		"BTC-USD: {sources: [api], symbols: {api: USD/BTC}}",
+		"BTC-USD: {sources: [kraken], symbols: {kraken: XBT/USD}}",
+		"BTC-USD: {sources: [kraken], symbols: {kraken: USD}}",
+		"BTC-USD: {sources: [gemini], symbols: {gemini: USD/XBT}}",
+		"USD-ETH: {sources: [kraken], symbols: {kraken: ETH/USD}}", // unused
+	} {
+		if _, problems, warnings := parseReversed("BTC-USD", entries); problems != nil || warnings != nil {
+			t.Errorf("%s: got the problems %v and the warnings %v, want none", entries, problems, warnings)
 		}
 	}
 }
