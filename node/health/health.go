@@ -213,7 +213,7 @@ func newQuoteError(q *price.Quote, quotes []price.Quote, maxDeviation uint64) er
 		remedies = append(remedies, unlistedRemedy(q.Pair))
 	}
 	if noLeg != "" {
-		remedies = append(remedies, fmt.Sprintf("Check the sources for %s, which the conversion needs.", noLeg))
+		remedies = append(remedies, fmt.Sprintf("Check the direct sources for %s, which the conversion needs.", noLeg))
 	}
 	if skipped {
 		remedies = append(remedies, "Reduce GP_PAIRS, or use sources that return many pairs in one request.")

@@ -1,7 +1,6 @@
 package history
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/sourcing"
 )
 
 // An overloaded node fetches only some of its pairs in each round. A source's state is therefore derived from
@@ -35,7 +35,7 @@ type sourceTracker struct {
 
 // pairResult is a source's most recent result for a pair.
 type pairResult struct {
-	pair     price.Pair
+	pair     price.Pair // or a leg's name
 	round    consensus.Round
 	err      error // why the price is missing
 	missing  bool
@@ -56,7 +56,7 @@ func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.R
 	for i := range quotes {
 		t.fetched.insert(quotes[i].Pair)
 	}
-	quotes = WithLegs(quotes)
+	quotes = sourcing.WithLegs(quotes)
 	for k := range quotes {
 		q := &quotes[k]
 		t.recordThin(q)
@@ -67,7 +67,7 @@ func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.R
 	}
 	for _, s := range t.trackers {
 		s.Frozen = s.freeze.describeOldest(s.results, round)
-		s.NotAsked = s.countSkipped(round)
+		s.NotAsked = len(matching(s.results, func(a *pairResult) bool { return a.skipped && a.round == round }))
 		s.Unconfirmed = s.describeUnconfirmed()
 		s.countEmptyRound(round, len(t.fetched.pairs) >= len(policy.Pairs))
 		s.Distance = 0
@@ -141,29 +141,25 @@ func (a *pairResult) countAlone(q *price.Quote) {
 	}
 }
 
-func (s *sourceTracker) describeUnconfirmed() string {
-	var first price.Pair
-	count := 0
-	for i := range s.results {
-		if a := &s.results[i]; a.aloneRounds >= unconfirmedRounds {
-			first = cmp.Or(first, a.pair)
-			count++
+// matching returns the results with a finding. It omits a leg whose pair has the same finding.
+func matching(results []pairResult, hasFinding func(*pairResult) bool) (found []*pairResult) {
+	for i := range results {
+		if hasFinding(&results[i]) {
+			found = append(found, &results[i])
 		}
 	}
-	if count > 1 {
-		return fmt.Sprintf("%s and %s", first, global.Plural(count-1, "other pair"))
-	}
-	return string(first)
+	return sourcing.Distinct(found, func(a *pairResult) price.Pair { return a.pair })
 }
 
-func (s *sourceTracker) countSkipped(round consensus.Round) int {
-	count := 0
-	for i := range s.results {
-		if a := &s.results[i]; a.skipped && a.round == round {
-			count++
-		}
+func (s *sourceTracker) describeUnconfirmed() string {
+	alone := matching(s.results, func(a *pairResult) bool { return a.aloneRounds >= unconfirmedRounds })
+	switch len(alone) {
+	case 0:
+		return ""
+	case 1:
+		return string(alone[0].pair)
 	}
-	return count
+	return fmt.Sprintf("%s and %s", alone[0].pair, global.Plural(len(alone)-1, "other pair"))
 }
 
 // countEmptyRound updates the number of consecutive rounds in which the source returned no prices. It ignores a

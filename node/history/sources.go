@@ -170,7 +170,8 @@ func (h *History) isSignedBeforeStart(attempts []*attempt, pair price.Pair) bool
 	return a != nil && !slices.ContainsFunc(a.certificate(pair).Observations, isSinceStart)
 }
 
-// WithLegs returns the quotes, followed by the legs of their conversions that aren't among them.
+// WithLegs returns the quotes, followed by the legs of their conversions that aren't among them. The result
+// has one quote per pair, so it doesn't suit checks: a leg can have fewer sources than the signed pair that hides it.
 func WithLegs(quotes []price.Quote) []price.Quote {
 	all := slices.Clip(quotes)
 	var seen []*price.Quote

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/sourcing"
 )
 
 // thinRounds is how many fetches in a row must find a pair thin before it is reported.
@@ -29,6 +30,7 @@ func (t *sourceTrackers) recordThin(q *price.Quote) {
 }
 
 // Thin returns the latest quote of each pair or leg that is persistently thin (see [price.Quote]), sorted by pair.
+// A leg's Pair is a description, such as "USDT-USD in conversions from USDT".
 func (h *History) Thin() (quotes []price.Quote) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -38,5 +40,5 @@ func (h *History) Thin() (quotes []price.Quote) {
 		}
 	}
 	slices.SortFunc(quotes, func(a, b price.Quote) int { return cmp.Compare(a.Pair, b.Pair) })
-	return quotes
+	return sourcing.Distinct(quotes, func(q price.Quote) price.Pair { return q.Pair })
 }

@@ -17,7 +17,7 @@ import (
 func sourcesCheck(t *testing.T, file string, pairs ...price.Pair) health.Check {
 	t.Helper()
 	api := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = fmt.Fprint(w, `{"nav": 104.27, "rate": 1.15, "USD": 0.00001234}`)
+		_, _ = fmt.Fprint(w, `{"nav": 104.27, "rate": 1.15, "one": 1, "USD": 0.00001234}`)
 	}))
 	cfg := validConfig(t)
 	cfg.Pairs = pairs
@@ -60,7 +60,7 @@ func TestBoundsAreAdvisedForSingleSource(t *testing.T) {
 		"two sources": {file: fund + "  backup: *fund\npairs: {ACME-USD: {sources: [fund, backup]}}", pair: "ACME-USD"},
 		"converted rate and its leg": {
 			file: rate + "pairs: {RETH-USD: {sources: ['pool:ETH']}}", pair: "RETH-USD",
-			named: "RETH-USD (pool), ETH-USD (coinbase)",
+			named: "RETH-USD (pool), ETH-USD in conversions from ETH (coinbase)",
 			added: "sources.pool: {min: 0.58, max: 2.3}\n  pairs.ETH-USD: {min: 1500, max: 6000}",
 		},
 	} {

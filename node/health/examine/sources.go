@@ -22,6 +22,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/internal/checkname"
 	"github.com/gossip-price/gossip-price/node/internal/offline"
+	"github.com/gossip-price/gossip-price/node/internal/sourcing"
 )
 
 // checkSources fetches all pairs once, and lists each source's response.
@@ -59,7 +60,7 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	check.Detail += ofCulprit + ofOthers
 	warnings := e.adviseBounds(quotes)
 	snapshot.Sources = soleSources(quotes)
-	snapshot.Thin = slices.DeleteFunc(slices.Clone(history.WithLegs(quotes)), func(q price.Quote) bool { return !q.Thin })
+	snapshot.Thin = matching(quotes, func(q price.Quote) bool { return q.Thin })
 	if few := health.Judge("sources", snapshot); few.State != health.OK {
 		for _, advice := range warnings { // both belong to the sources check, which may appear only once
 			few.Detail += "\n" + advice.Detail
@@ -68,6 +69,12 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 		warnings = []health.Check{few}
 	}
 	return append([]health.Check{check, health.Judge("live_prices", snapshot)}, warnings...)
+}
+
+// matching returns the pairs and legs with a finding. It omits a leg whose pair has the same finding.
+func matching(quotes []price.Quote, hasFinding func(price.Quote) bool) []price.Quote {
+	found := slices.DeleteFunc(slices.Clone(sourcing.WithLegs(quotes)), func(q price.Quote) bool { return !hasFinding(q) })
+	return sourcing.Distinct(found, func(q price.Quote) price.Pair { return q.Pair })
 }
 
 // isNewNode reports whether the node has never started, or is running with neither a fetched nor a stored price.
@@ -88,7 +95,11 @@ func (e *examination) isNewNode(ctx context.Context) bool {
 // listResponses returns lines with each source's response for the culprit of a problem, and for the other pairs.
 func (e *examination) listResponses(quotes []price.Quote, culprit price.Pair) (ofCulprit, ofOthers string) {
 	var first, others strings.Builder
-	for _, q := range history.WithLegs(quotes) {
+	all := sourcing.WithLegs(quotes)
+	for i, q := range all {
+		if i >= len(quotes) && slices.ContainsFunc(all[:i], func(listed price.Quote) bool { return isSame(listed, q) }) {
+			continue
+		}
 		list, outcome := &others, "has no price"
 		if q.Pair == culprit {
 			list = &first
@@ -101,15 +112,24 @@ func (e *examination) listResponses(quotes []price.Quote, culprit price.Pair) (o
 	return first.String(), others.String()
 }
 
+// isSame reports whether two pairs or legs have the same price from the same sources.
+func isSame(a, b price.Quote) bool {
+	sameSource := func(a, b price.SourcePrice) bool {
+		return a.Source == b.Source && (a.Conversion == nil) == (b.Conversion == nil)
+	}
+	return sourcing.PairOf(a.Pair) == sourcing.PairOf(b.Pair) && a.Price == b.Price &&
+		slices.EqualFunc(a.Sources, b.Sources, sameSource)
+}
+
 // adviseBounds warns about the pairs and legs that have a single source and no bounds. Only a feeds file can
 // set bounds, so a node without one gets no advice.
 func (e *examination) adviseBounds(quotes []price.Quote) []health.Check {
+	isUnguarded := func(q price.Quote) bool {
+		return e.cfg.Feeds != nil && len(q.Sources) == 1 && !e.cfg.Feeds.HasBounds(sourcing.PairOf(q.Pair), q.Sources[0].Source)
+	}
 	var pairs, additions []string
-	for _, q := range history.WithLegs(quotes) {
-		if e.cfg.Feeds == nil || len(q.Sources) != 1 || e.cfg.Feeds.HasBounds(q.Pair, q.Sources[0].Source) {
-			continue
-		}
-		sole, key, p := q.Sources[0], "pairs."+string(q.Pair), q.Price
+	for _, q := range matching(quotes, isUnguarded) {
+		sole, key, p := q.Sources[0], "pairs."+string(sourcing.PairOf(q.Pair)), q.Price
 		if custom := e.cfg.Feeds.Source(sole.Source); sole.Conversion != nil && custom != nil && custom.Pair != "" {
 			key, p = "sources."+sole.Source, sole.Conversion.Price // a rate's bounds needn't allow for the leg's moves
 		}
@@ -119,10 +139,11 @@ func (e *examination) adviseBounds(quotes []price.Quote) []health.Check {
 	if len(pairs) == 0 {
 		return nil
 	}
-	return withAdvice(warned("sources", "only one source and no min or max: %s", health.Named(pairs, ", ")),
+	names := health.Named(pairs, ", ")
+	return withAdvice(warned("sources", "only one source and no min or max: %s", names),
 		"If that source returns a wrong price, this node signs it.",
-		"Nothing would stop a wrong price. Add bounds to the feeds file, as narrow as the asset allows:\n  "+
-			health.Named(additions, "\n  "))
+		"Nothing would stop a wrong price."+sourcing.LegHint(names)+
+			" Add bounds to the feeds file, as narrow as the asset allows:\n  "+health.Named(additions, "\n  "))
 }
 
 // exampleBounds returns bounds of about half and twice p, or just the keys if there is no price.
@@ -138,14 +159,15 @@ func exampleBounds(p price.Price) string {
 // soleSources returns the sources that were alone in pricing a pair that has several sources.
 func soleSources(quotes []price.Quote) (states []history.SourceState) {
 	pairs := map[string][]price.Pair{}
-	for _, q := range history.WithLegs(quotes) {
+	for _, q := range sourcing.WithLegs(quotes) {
 		priced := slices.DeleteFunc(slices.Clone(q.Sources), func(s price.SourcePrice) bool { return s.Price.IsZero() })
 		if !q.Price.IsZero() && len(priced) == 1 && len(q.Sources) > 1 {
 			pairs[priced[0].Source] = append(pairs[priced[0].Source], q.Pair)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(pairs)) {
-		states = append(states, history.SourceState{Source: name, Unconfirmed: health.Named(pairs[name], ", ")})
+		alone := sourcing.Distinct(pairs[name], func(pair price.Pair) price.Pair { return pair })
+		states = append(states, history.SourceState{Source: name, Unconfirmed: health.Named(alone, ", ")})
 	}
 	return states
 }

@@ -1,0 +1,68 @@
+// Package sourcing holds what the node's history and its health checks both need to know about price sources.
+//
+// A leg uses only the direct sources of its pair, and may use another rule, so it is never the same thing as the
+// signed pair. Checks therefore examine every leg under a name of its own ([WithLegs]), and report a finding that
+// a leg shares with its pair only once ([Distinct]).
+package sourcing
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// legInfix starts with a space, so that a leg's name sorts directly after its pair.
+const legInfix = " in conversions from "
+
+// WithLegs returns the quotes, followed by each leg that they convert with. A leg's Pair is replaced by a name such
+// as "USDT-USD in conversions from USDT".
+func WithLegs(quotes []price.Quote) []price.Quote {
+	type leg struct {
+		pair price.Pair
+		from string
+	}
+	all := slices.Clip(quotes)
+	seen := map[leg]bool{}
+	for i := range quotes {
+		for k := range quotes[i].Sources {
+			c := quotes[i].Sources[k].Conversion
+			if c == nil {
+				continue
+			}
+			if key := (leg{c.Leg.Pair, c.Pair.Quote()}); !seen[key] {
+				seen[key] = true
+				named := *c.Leg
+				named.Pair += price.Pair(legInfix + key.from)
+				all = append(all, named)
+			}
+		}
+	}
+	return all
+}
+
+// PairOf returns the pair that a name from WithLegs refers to.
+func PairOf(name price.Pair) price.Pair {
+	pair, _, _ := strings.Cut(string(name), legInfix)
+	return price.Pair(pair)
+}
+
+// Distinct keeps the first of each pair's findings, whether it is about the pair itself or about a leg. It modifies
+// findings.
+func Distinct[T any](findings []T, name func(T) price.Pair) []T {
+	seen := map[price.Pair]bool{}
+	return slices.DeleteFunc(findings, func(finding T) bool {
+		pair := PairOf(name(finding))
+		isRepeated := seen[pair]
+		seen[pair] = true
+		return isRepeated
+	})
+}
+
+// LegHint returns a sentence to append to a remedy if names includes a leg's name, and otherwise "".
+func LegHint(names string) string {
+	if !strings.Contains(names, legInfix) {
+		return ""
+	}
+	return " Conversions use only a pair's direct sources, not those written as SOURCE:CURRENCY."
+}
