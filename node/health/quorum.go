@@ -80,7 +80,7 @@ func quorumRules() []Rule {
 		Name:     string(checkname.Sources),
 		Worst:    Warning,
 		evaluate: checkSources,
-		Meaning:  "A source is failing, frozen or an outlier, or a pair has too few working sources.",
+		Meaning:  "A source is failing, frozen, an outlier or has delisted a pair, or a pair or leg has too few working sources.",
 		Remedy:   "If the problem persists in a calm market, replace the source in GP_SOURCES or GP_FEEDS.",
 	}, {
 		Name:     string(checkname.LivePrices),
@@ -327,12 +327,14 @@ func explainMissing(source *Source) (cause, remedy string) {
 }
 
 // checkSources warns about sources that are frozen, or that have failed or been outliers for missedRounds
-// consecutive rounds, and about pairs that have too few left. A source whose rate limit forces it to skip
-// pairs is only mentioned: checkPrice warns if that leaves a pair without a price.
+// consecutive rounds, about delistings, and about pairs that have too few left. A source whose rate limit forces
+// it to skip pairs is only mentioned: checkPrice warns if that leaves a pair without a price.
 func checkSources(s *Snapshot) result {
 	var names, details, meanings []string
 	report := func(name, detail, meaning string) {
-		names = append(names, name)
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
 		details = append(details, name+" "+detail)
 		if !slices.Contains(meanings, meaning) {
 			meanings = append(meanings, meaning)
@@ -350,12 +352,13 @@ func checkSources(s *Snapshot) result {
 		case source.Rounds >= missedRounds:
 			report(source.Source, "has been failing "+problem,
 				"This node's prices are backed by fewer sources than configured.")
-		case source.Frozen != "":
-			report(source.Source, "is frozen: "+source.Frozen,
-				"A price that hasn't changed for over an hour is probably stale.")
 		case source.NotAsked > 0:
 			limited += fmt.Sprintf("; %s skipped %s in the last round because of its rate limit",
 				source.Source, global.Plural(source.NotAsked, "pair"))
+		}
+		if source.Frozen != "" {
+			report(source.Source, "is frozen: "+source.Frozen,
+				"A price that hasn't changed for over an hour is probably stale.")
 		}
 	}
 	if len(names) > 1 { // counted here, so that a pair's last working source isn't blamed
@@ -365,6 +368,13 @@ func checkSources(s *Snapshot) result {
 	if len(names) > 0 {
 		remedies = append(remedies, fmt.Sprintf("'gossip-price why latest' shows each source's response. "+
 			"If the problem persists, replace %s in GP_SOURCES or GP_FEEDS.", strings.Join(names, ", ")))
+	}
+	for _, source := range s.Sources {
+		if pairs := Named(sourcing.Delisted(source), ", "); pairs != "" {
+			report(source.Source, "no longer lists "+pairs, "A delisted pair has one source fewer than configured.")
+			remedies = append(remedies, fmt.Sprintf("The delisting doesn't affect %s's other pairs. "+
+				"List the remaining sources for %s in GP_FEEDS, and add another if few are left.", source.Source, pairs))
+		}
 	}
 	for _, source := range s.Sources {
 		if source.Unconfirmed != "" {

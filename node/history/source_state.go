@@ -1,9 +1,11 @@
 package history
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
@@ -45,7 +47,8 @@ type pairResult struct {
 	distance int64 // deviation from the other sources' median, in ppm
 
 	everPriced  bool // the source has returned a price for this pair at least once
-	badRounds   int  // consecutive fetches with an outlier or no price
+	badRounds   int  // consecutive fetches with an outlier or a failure
+	unlisted    int  // fetches that found the pair unlisted, since its last price
 	aloneRounds int  // consecutive fetches in which only this one of several sources had a price
 	last        lastPrice
 }
@@ -66,10 +69,15 @@ func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.R
 		}
 	}
 	for _, s := range t.trackers {
-		s.Frozen = s.freeze.describeOldest(s.results, round)
+		s.Frozen = s.freeze.describeFrozen(s.results, round)
 		s.NotAsked = len(matching(s.results, func(a *pairResult) bool { return a.skipped && a.round == round }))
 		s.Unconfirmed = s.describeUnconfirmed()
-		s.countEmptyRound(round, len(t.fetched.pairs) >= len(policy.Pairs))
+		listsNone := len(t.fetched.pairs) >= len(policy.Pairs) && !slices.ContainsFunc(s.results, mayBeListed)
+		s.countEmptyRound(round, listsNone)
+		s.delistings = delistings{}
+		if !listsNone { // otherwise the source itself is of no use
+			s.delistings = sourcing.NewDelistings(s.delistedPairs())
+		}
 		s.Distance = 0
 		s.Rounds = s.emptyRounds
 		if s.emptyRounds == 0 {
@@ -114,14 +122,34 @@ func (s *sourceTracker) recordResult(round consensus.Round, q *price.Quote, sour
 	a.distance = all.distance(source.Price)
 	a.everPriced = a.everPriced || !a.missing
 	a.countAlone(q)
+	if !a.missing {
+		a.unlisted = 0
+	} else if a.isUnlisted() {
+		a.unlisted++
+	}
 	switch {
-	case source.Steady, a.halted:
+	case source.Steady, a.halted, a.isUnlisted():
 		a.last = lastPrice{}
 	case source.Conversion != nil: // a moving leg would hide a frozen market
 		s.freeze.recordPrice(&a.last, source.Conversion.Price, round)
 	default:
 		s.freeze.recordPrice(&a.last, source.Price, round)
 	}
+}
+
+func (a *pairResult) isUnlisted() bool { return errors.Is(a.err, price.ErrNoSuchPair) }
+
+func mayBeListed(a pairResult) bool { return !a.isUnlisted() }
+
+// persistentRounds is how many fetches make a problem persistent, as in the sources check.
+const persistentRounds = 3
+
+// delistedPairs returns the pairs that the source used to price, and no longer lists.
+func (s *sourceTracker) delistedPairs() (pairs []price.Pair) {
+	for _, a := range matching(s.results, func(a *pairResult) bool { return a.everPriced && a.unlisted >= persistentRounds }) {
+		pairs = append(pairs, a.pair)
+	}
+	return pairs
 }
 
 // unconfirmedRounds is how long the other sources may fail before a pair counts as having only one source.
@@ -165,21 +193,20 @@ func (s *sourceTracker) describeUnconfirmed() string {
 // countEmptyRound updates the number of consecutive rounds in which the source returned no prices. It ignores a
 // round in which the source was queried only for pairs that it does not list, unless it lists none of its
 // pairs. That is known only once all of the node's pairs have been fetched.
-func (s *sourceTracker) countEmptyRound(round consensus.Round, fetchedAll bool) {
+func (s *sourceTracker) countEmptyRound(round consensus.Round, listsNone bool) {
 	var failure, unlisted error
-	listsNone := fetchedAll
+	isExcused := false
 	for i := range s.results {
-		a := &s.results[i]
-		isUnlisted := errors.Is(a.err, price.ErrNoSuchPair)
-		listsNone = listsNone && isUnlisted
-		switch {
+		switch a := &s.results[i]; {
 		case a.round != round || a.skipped:
-		case !a.missing || a.halted:
+		case !a.missing || errors.Is(a.err, price.ErrHalted):
 			s.emptyRounds = 0
 			return
-		case isUnlisted && unlisted == nil:
+		case a.halted: // another source's halt excuses this pair, but not the others
+			isExcused = true
+		case a.isUnlisted() && unlisted == nil:
 			unlisted = a.err
-		case !isUnlisted && failure == nil:
+		case !a.isUnlisted() && failure == nil:
 			failure = a.err
 		}
 	}
@@ -189,16 +216,18 @@ func (s *sourceTracker) countEmptyRound(round consensus.Round, fetchedAll bool) 
 	if failure != nil {
 		s.emptyRounds++
 		s.Problem, s.Missing = fmt.Sprintf("no price: %v", failure), true
+	} else if isExcused {
+		s.emptyRounds = 0
 	}
 }
 
-// findProblem updates the per-pair counts of outliers and missing prices, and reports the longest-running
-// problem.
+// findProblem updates the per-pair counts of outliers and failures. It reports the longest-running problem, and then
+// the other persistent ones, so that no pair hides another.
 func (s *sourceTracker) findProblem(round consensus.Round, maxDeviation uint64) {
 	var worst *pairResult
 	for i := range s.results {
 		a := &s.results[i]
-		if a.skipped || !a.everPriced { // the source may not list the pair
+		if !a.isJudged() {
 			continue
 		}
 		if a.round == round {
@@ -210,13 +239,41 @@ func (s *sourceTracker) findProblem(round consensus.Round, maxDeviation uint64) 
 			worst = a
 		}
 	}
-	if worst != nil {
-		s.Problem, s.Missing = worst.problem(), worst.missing
+	if worst == nil {
+		return
 	}
+	problems := []*pairResult{worst}
+	for _, missing := range []bool{false, true} { // a wrong price matters more than a missing one
+		others := matching(s.results, func(a *pairResult) bool {
+			isWorst := sourcing.PairOf(a.pair) == sourcing.PairOf(worst.pair) && a.missing == worst.missing
+			return a.isJudged() && a.badRounds >= persistentRounds && a.missing == missing && !isWorst
+		})
+		slices.SortStableFunc(others, func(a, b *pairResult) int { return cmp.Compare(a.badRounds, b.badRounds) }) // newest first
+		problems = append(problems, others...)
+	}
+	s.Problem, s.Missing = describe(problems, (*pairResult).problem), worst.missing
 }
 
+// maxDescribed is the number of a source's pairs whose problems are described in full.
+const maxDescribed = 3
+
+// describe joins the descriptions of the first results, and counts the rest.
+func describe(results []*pairResult, description func(*pairResult) string) string {
+	var texts []string
+	for _, a := range results[:min(len(results), maxDescribed)] {
+		texts = append(texts, description(a))
+	}
+	if more := len(results) - maxDescribed; more > 0 {
+		texts = append(texts, global.Plural(more, "other pair"))
+	}
+	return strings.Join(texts, ", and ")
+}
+
+// isJudged reports whether the result can count against the source. One that never had a price may be unlisted.
+func (a *pairResult) isJudged() bool { return a.everPriced && !a.skipped }
+
 func (a *pairResult) countRound(maxDeviation uint64) {
-	if a.missing && !a.halted || a.distance > int64(maxDeviation) {
+	if a.missing && !a.halted && !a.isUnlisted() || a.distance > int64(maxDeviation) {
 		a.badRounds++
 	} else {
 		a.badRounds = 0
@@ -274,22 +331,17 @@ func (s *freezeDetector) recordPrice(last *lastPrice, p price.Price, round conse
 	}
 }
 
-// describeOldest marks frozen prices and describes the one that has been unchanged the longest. It returns ""
-// if none is frozen.
-func (s *freezeDetector) describeOldest(results []pairResult, round consensus.Round) string {
-	var oldest *pairResult
+// describeFrozen marks frozen prices and describes them, oldest first. It returns "" if none is frozen.
+func (s *freezeDetector) describeFrozen(results []pairResult, round consensus.Round) string {
 	for i := range results {
 		a := &results[i]
 		a.last.frozen = a.last.frozen || s.isFrozen(a, round)
-		if a.last.frozen && (oldest == nil || isOlder(a, oldest)) {
-			oldest = a
-		}
 	}
-	if oldest == nil {
-		return ""
-	}
-	since := input.FormatTime(oldest.last.since.Start())
-	return fmt.Sprintf("%s has been stuck at %s since %s", oldest.pair, oldest.last.price, since)
+	frozen := matching(results, func(a *pairResult) bool { return a.last.frozen })
+	slices.SortStableFunc(frozen, func(a, b *pairResult) int { return cmp.Compare(a.last.since, b.last.since) })
+	return describe(frozen, func(a *pairResult) string {
+		return fmt.Sprintf("%s has been stuck at %s since %s", a.pair, a.last.price, input.FormatTime(a.last.since.Start()))
+	})
 }
 
 // isFrozen reports whether a price fetched in this round is frozen. An unchanged price is attributed to a
@@ -300,9 +352,4 @@ func (s *freezeDetector) isFrozen(a *pairResult, round consensus.Round) bool {
 		return false
 	}
 	return longAgo(s.lastMove) || a.alone || a.distance > quietTolerance
-}
-
-// isOlder orders results by the age of their price, breaking ties by pair so that the order is deterministic.
-func isOlder(a, b *pairResult) bool {
-	return a.last.since < b.last.since || a.last.since == b.last.since && a.pair < b.pair
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/internal/agreement"
+	"github.com/gossip-price/gossip-price/node/internal/sourcing"
 )
 
 // PairSources holds the responses from this node's sources to its last fetch of a pair in a round.
@@ -98,15 +99,19 @@ func (p PairSources) isSplit() bool {
 type SourceState struct {
 	Source   string
 	Distance int64  // largest deviation of any pair from the other sources' median, in ppm
-	Rounds   int    // consecutive rounds with the longest-running problem; 0 if there is none
-	Problem  string // description of that problem
+	Rounds   int    // consecutive rounds with the longest-running problem; 0 if there is none but a delisting
+	Problem  string // description of that problem, followed by the source's other persistent ones
 	Missing  bool   // that problem is a missing price, not an outlier
-	Frozen   string // describes a price unchanged for at least an hour and six rounds; empty if none
+	Frozen   string // describes the prices unchanged for at least an hour and six rounds; empty if none
 	NotAsked int    // pairs skipped because of the source's rate limit
 	// Unconfirmed lists the pairs that have several sources but persistently get a price only from this one.
 	// It is empty if there are none.
 	Unconfirmed string
+
+	delistings
 }
+
+type delistings = sourcing.Delistings
 
 // Fetched records the sources' responses in an attempt. quotes may cover only some pairs; the state of the
 // others is kept.

@@ -1,4 +1,4 @@
-// Package sourcing holds what the node's history and its health checks both need to know about price sources.
+// Package sourcing holds what the node's history and its health checks share about legs and delistings.
 //
 // A leg uses only the direct sources of its pair, and may use another rule, so it is never the same thing as the
 // signed pair. Checks therefore examine every leg under a name of its own ([WithLegs]), and report a finding that
