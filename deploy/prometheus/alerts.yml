@@ -465,8 +465,8 @@ groups:
           summary: >-
             {{ or $labels.source "A source" }} is failing, frozen, an outlier or unconfirmed on {{ $labels.instance }}
           description: >-
-            A source has failed or been an outlier for three rounds, its price has been frozen for at least
-            an hour, or a pair is down to one source or to too few for its tolerance.
+            A source has failed, been an outlier or no longer listed a pair for three rounds, its price has been
+            frozen for at least an hour, or a pair is down to one source or to too few for its tolerance.
           action: >-
             Run `gossip-price status --url http://{{ $labels.instance }}` for details. If it persists, replace
             or add a source in GP_SOURCES or GP_FEEDS.

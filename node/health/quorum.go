@@ -370,7 +370,7 @@ func checkSources(s *Snapshot) result {
 			"If the problem persists, replace %s in GP_SOURCES or GP_FEEDS.", strings.Join(names, ", ")))
 	}
 	for _, source := range s.Sources {
-		if pairs := Named(sourcing.Delisted(source), ", "); pairs != "" {
+		if pairs := Named(sourcing.DelistedOf(source).Pairs, ", "); pairs != "" {
 			report(source.Source, "no longer lists "+pairs, "A delisted pair has one source fewer than configured.")
 			remedies = append(remedies, fmt.Sprintf("The delisting doesn't affect %s's other pairs. "+
 				"List the remaining sources for %s in GP_FEEDS, and add another if few are left.", source.Source, pairs))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/sourcing"
 	"github.com/gossip-price/gossip-price/test/message"
 )
 
@@ -62,6 +63,9 @@ func TestDelistingIsNotAFaultOfTheSource(t *testing.T) {
 	}
 	if s := f.Sources()[0]; s.Rounds != 0 || s.Frozen != "" {
 		t.Errorf("got %+v, want no bad rounds and nothing frozen", s)
+	}
+	if got := sourcing.DelistedOf(f.Sources()[0]).Rounds; got != 8 { // source_bad_rounds includes them
+		t.Errorf("got a delisting of %d rounds, want 8", got)
 	}
 	if got := fetch("u", "u"); !strings.Contains(got.Remedy, "replace source0") || strings.Contains(got.Remedy, "other pairs") {
 		t.Errorf("all pairs delisted: got %+v, want only the advice to replace the source", got)

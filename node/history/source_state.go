@@ -76,7 +76,7 @@ func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.R
 		s.countEmptyRound(round, listsNone)
 		s.delistings = delistings{}
 		if !listsNone { // otherwise the source itself is of no use
-			s.delistings = sourcing.NewDelistings(s.delistedPairs())
+			s.delistings = sourcing.Hold(s.findDelisted())
 		}
 		s.Distance = 0
 		s.Rounds = s.emptyRounds
@@ -144,12 +144,17 @@ func mayBeListed(a pairResult) bool { return !a.isUnlisted() }
 // persistentRounds is how many fetches make a problem persistent, as in the sources check.
 const persistentRounds = 3
 
-// delistedPairs returns the pairs that the source used to price, and no longer lists.
-func (s *sourceTracker) delistedPairs() (pairs []price.Pair) {
-	for _, a := range matching(s.results, func(a *pairResult) bool { return a.everPriced && a.unlisted >= persistentRounds }) {
-		pairs = append(pairs, a.pair)
+// findDelisted finds the pairs that the source used to price, and no longer lists.
+func (s *sourceTracker) findDelisted() (d sourcing.Delisted) {
+	for _, a := range s.results {
+		if a.everPriced {
+			d.Rounds = max(d.Rounds, a.unlisted)
+		}
 	}
-	return pairs
+	for _, a := range matching(s.results, func(a *pairResult) bool { return a.everPriced && a.unlisted >= persistentRounds }) {
+		d.Pairs = append(d.Pairs, a.pair)
+	}
+	return d
 }
 
 // unconfirmedRounds is how long the other sources may fail before a pair counts as having only one source.

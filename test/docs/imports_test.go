@@ -95,7 +95,7 @@ func allowedImports() map[string][]string {
 			"consensus", "consensus/signing", "consensus/store", "consensus/wire", "global/config", "global/source", "gossip",
 			"consensus/roster", "node/api", "node/dashboard", "node/health", "node/history", "node/members",
 			"node/internal/agreement", "node/internal/margin", "node/internal/remotekey", "node/internal/stagger",
-			"node/internal/checkname", "node/internal/devkeys", "node/internal/shell", "node/internal/summary",
+			"node/internal/checkname", "node/internal/devkeys", "node/internal/shell", "node/internal/sourcing", "node/internal/summary",
 		},
 		"node/devnet": {
 			"consensus", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api",

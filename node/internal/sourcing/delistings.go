@@ -2,26 +2,30 @@ package sourcing
 
 import "github.com/gossip-price/gossip-price/global/price"
 
-// Delistings names the pairs that a source has stopped listing. It exports neither fields nor methods, so a released
-// struct can embed it without adding to the public API.
-type Delistings struct{ pairs *[]price.Pair } // a pointer keeps that struct comparable
+// Delisted describes the pairs that a source used to price, and no longer lists.
+type Delisted struct {
+	Pairs  []price.Pair // those that have been missing for several rounds
+	Rounds int          // since the first pair went missing
+}
 
-// NewDelistings returns the Delistings for pairs.
-func NewDelistings(pairs []price.Pair) Delistings {
-	if len(pairs) == 0 {
+// Delistings holds a Delisted. It exports neither fields nor methods, so a released struct can embed it without adding
+// to the public API.
+type Delistings struct{ held *Delisted } // a pointer keeps that struct comparable
+
+// Hold returns the Delistings for d.
+func Hold(d Delisted) Delistings {
+	if d.Rounds == 0 {
 		return Delistings{}
 	}
-	return Delistings{&pairs}
+	return Delistings{&d}
 }
 
-func (d Delistings) delistedPairs() []price.Pair {
-	if d.pairs == nil {
-		return nil
+func (d Delistings) delisted() Delisted {
+	if d.held == nil {
+		return Delisted{}
 	}
-	return *d.pairs
+	return *d.held
 }
 
-// Delisted returns the pairs of a value that embeds Delistings.
-func Delisted(state interface{ delistedPairs() []price.Pair }) []price.Pair {
-	return state.delistedPairs()
-}
+// DelistedOf returns the Delisted of a value that embeds Delistings.
+func DelistedOf(state interface{ delisted() Delisted }) Delisted { return state.delisted() }
