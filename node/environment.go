@@ -42,7 +42,7 @@ func loadEnvironment(ctx context.Context, cfg config.Config, parts Parts) (envir
 		policy.Dated = policy.Members().WithNames(names)
 	}
 	for _, warning := range cfg.Warnings() {
-		parts.Log.Warn("setting ignored", "detail", warning)
+		parts.Log.Warn("setting ignored or unsafe", "detail", warning)
 	}
 	var rosterFile *roster.File
 	if cfg.SignersFile != "" {

@@ -87,8 +87,8 @@ type Config struct {
 	warnings []string
 }
 
-// Warnings returns a message for each setting or list item that Load accepted but ignored. Each message names
-// the variable and the fix, and contains no secrets.
+// Warnings returns a message for each setting or list item that is valid, but ignored or unsafe. Each message names
+// the variable or the line of the feeds file and the fix, and contains no secrets.
 func (c Config) Warnings() []string { return c.warnings }
 
 // Values returns the effective settings in documentation order, with secrets redacted. It is empty unless the

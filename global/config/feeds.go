@@ -43,6 +43,7 @@ func (p *parser) readFeeds(r *raw, c *Config) {
 		var problems []feeds.Problem
 		c.Feeds, problems = feeds.Parse(text, c.feedSettings(r.DeviationThreshold.text != ""))
 		p.feedProblems = formatProblems(c.FeedsFile, problems)
+		p.warnings = append(p.warnings, formatProblems(c.FeedsFile, c.Feeds.Warnings())...)
 		p.warnOfUnusedEntries("GP_FEEDS", c.Feeds, c)
 		p.warnOfIdleTolerance(c.Feeds, c)
 	}
@@ -74,6 +75,13 @@ func (p *parser) warnOfIdleTolerance(file *feeds.File, c *Config) {
 			p.warnf("GP_SOURCES: the tolerance of %s needs at least three sources. Add more, or list them in its entry", pair)
 		}
 	}
+	for _, leg := range file.Needed(c.Pairs, defaults) { // a signed pair that doesn't fit has been reported
+		isReported := slices.Contains(c.Pairs, leg.Pair) && !fits(file.Feed(leg.Pair, defaults))
+		if leg.Tolerance > 0 && !fits(leg) && !isReported {
+			p.warnf("GP_FEEDS: the tolerance of %s has no effect in conversions, which use only its direct sources. "+
+				"Give it at least three that have no :CURRENCY", leg.Pair)
+		}
+	}
 	if c.MedianTolerance > 0 && isInherited && !isUsed && !fits(defaults) { // an entry that opts out does so on purpose
 		p.warnf("GP_MEDIANTOLERANCE applies to none of GP_PAIRS. It needs GP_PRICERULE=median and at least three sources " +
 			"in GP_SOURCES, or the same in a pair's entry in the feeds file")
@@ -89,6 +97,7 @@ func (c *Config) ReadFeeds(path string) error {
 	}
 	file, problems := feeds.Parse(text, c.feedSettings(true))
 	c.FeedsFile, c.Feeds = path, file
+	c.warnings = slices.Concat(c.warnings, formatProblems(path, file.Warnings()))
 	p := parser{feedProblems: formatProblems(path, problems)}
 	return p.err()
 }
@@ -99,7 +108,7 @@ func (c *Config) CheckFeeds(name, text string) (hosts map[string][]string, warni
 	settings := c.feedSettings(c.DeviationThreshold > 0)
 	settings.Secret = nil
 	file, problems := feeds.Parse(text, settings)
-	p := parser{feedProblems: formatProblems(name, problems)}
+	p := parser{feedProblems: formatProblems(name, problems), warnings: formatProblems(name, file.Warnings())}
 	if file == nil {
 		return nil, nil, p.err()
 	}
@@ -115,12 +124,13 @@ func (c *Config) CheckFeeds(name, text string) (hosts map[string][]string, warni
 }
 
 func (c *Config) feedSettings(hasThreshold bool) feeds.Settings {
-	exchanges := map[string][]string{}
+	exchanges, spellings := map[string][]string{}, map[string]map[string]string{}
 	for _, e := range source.Exchanges() {
-		exchanges[e.Name] = strings.Fields(e.Quotes)
+		exchanges[e.Name], spellings[e.Name] = strings.Fields(e.Quotes), e.Names
 	}
 	return feeds.Settings{
 		Exchanges:    exchanges,
+		Spellings:    spellings,
 		Pairs:        c.Pairs,
 		Defaults:     feeds.Defaults(c.Sources, feeds.RuleOrFirst(c.PriceRule), c.MinimumSources),
 		MaxDeviation: c.MaxDeviation,

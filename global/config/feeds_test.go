@@ -1,6 +1,7 @@
 package config_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -188,6 +189,54 @@ func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 			t.Errorf("%.60q: %v\nwant %s", c.replacement, err, c.want)
 		}
 		expectNoSecrets(t, fmt.Sprint(err))
+	}
+}
+
+func TestSpotPricesGetAWarning(t *testing.T) {
+	t.Setenv("HOME", home)
+	const address = `"0x1111111111111111111111111111111111111111"`
+	const want = "feeds.yaml:1: sources.dex.call: …spot price…pool source"
+	for call, isSpot := range map[string]bool{
+		`"quoteExactInputSingle(address,address,uint24,uint256,uint160)", args: [*a, *a, 3000, 1e18, 0]`: true,
+		`"get_dy(uint256, uint256, uint256)", args: [0, 1, 1e18]`:                                        true,
+		`getReserves()`:                          true,
+		`price_oracle()`:                         false,
+		`convertToAssets(uint256), args: [1e18]`: false,
+	} {
+		text := "sources: {dex: {rpc: 'http://rpc.test', chain_id: 1, contract: &a " + address +
+			", decimals: 18, pair: ACME-ETH, call: " + call + "}}\npairs: {ACME-ETH: {sources: [dex]}}"
+		node, err := loadFeeds(t, text, "GP_PAIRS=ACME-ETH")
+		if err != nil {
+			t.Fatalf("%s: %v", call, err)
+		}
+		_, shared, sharedErr := node.CheckFeeds("feeds.yaml", text)
+		devnet, _ := config.Parse(nil)
+		if err := cmp.Or(sharedErr, devnet.ReadFeeds(node.FeedsFile)); err != nil {
+			t.Fatalf("%s: %v", call, err)
+		}
+		for reader, warnings := range map[string][]string{"Load": node.Warnings(), "CheckFeeds": shared, "ReadFeeds": devnet.Warnings()} {
+			if message.Mentions(fmt.Sprint(warnings), want) != isSpot {
+				t.Errorf("%s with %s: got the warnings %q, want one about a spot price: %t", reader, call, warnings, isSpot)
+			}
+		}
+	}
+}
+
+func TestReversedSymbolsAreReportedInAnExchangesSpelling(t *testing.T) {
+	t.Setenv("HOME", home)
+	const text = "pairs: {USD-BTC: {sources: [%s], symbols: {kraken: XBT/USD}}}"
+	const want = "feeds.yaml:1: pairs.USD-BTC.symbols.kraken: …reciprocal"
+	_, err := loadFeeds(t, fmt.Sprintf(text, "kraken"), "GP_PAIRS=USD-BTC")
+	if !message.Mentions(fmt.Sprint(err), want) {
+		t.Errorf("as the primary: got the error %v, want %s", err, want)
+	}
+	outvoted := fmt.Sprintf(text, "coinbase, kraken")
+	c, err := loadFeeds(t, outvoted, "GP_PAIRS=USD-BTC")
+	if err != nil || !message.Mentions(fmt.Sprint(c.Warnings()), want) {
+		t.Fatalf("got the error %v and the warnings %q, want the warning %s", err, c.Warnings(), want)
+	}
+	if _, warnings, err := c.CheckFeeds("feeds.yaml", outvoted); !message.Mentions(fmt.Sprint(warnings), want) {
+		t.Errorf("as a shared file: got the error %v and the warnings %q, want the warning %s", err, warnings, want)
 	}
 }
 

@@ -22,6 +22,10 @@ func TestToleranceThatNoPairUsesWarns(t *testing.T) { //nolint:paralleltest // a
 		"one entry has its own":   {"first", three, "ETH-USD: {tolerance: 5%}", idle},
 		"every entry has its own": {"first", three, "ETH-USD: {tolerance: 5%}, BTC-USD: {tolerance: 5%}", ""},
 		"an entry's own is idle":  {"median", two, "ETH-USD: {tolerance: 5%}, BTC-USD: {sources: [" + three + "]}", "ETH-USD…three"},
+		"a leg's own is idle": {
+			"median", three, "ETH-USD: {sources: [kraken:BTC]}, BTC-USD: {tolerance: 5%, sources: [kraken, bitstamp:EUR, gemini]}",
+			"BTC-USD…conversions…three",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			settings := map[string]string{

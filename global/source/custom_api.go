@@ -81,7 +81,7 @@ func (f *fetch) readPrices(s *feeds.Source, r request, root any, date time.Time)
 		switch {
 		case rules.HasPriceOrBook(results[i]):
 			l.pricedAt, l.priceTime = f.Now(), at
-			results[i].Steady = s.Contract != nil || s.MaxAge >= steadyAge
+			results[i].Steady = s.ChainID != 0 || s.MaxAge >= steadyAge
 		case !rules.IsHalted(result):
 			results[i].Err = &requestError{error: result.Err, cause: CauseMalformed, remedy: checkDefinition}
 		case f.Now().Sub(l.pricedAt) > s.MaxHalt:

@@ -50,7 +50,9 @@ func TestEveryCodeBlockIsRunByATest(t *testing.T) {
 	files, reasons, seen := documents(t), blocksNotRunByScripts(), map[string]bool{}
 	for _, file := range files {
 		// The tests in test/onchain fail unless they run each block of these guides.
-		onchain := slices.Contains([]string{"docs/guides/contracts.md", "docs/guides/solidity.md", "docs/guides/feeds.md"}, file)
+		onchain := slices.Contains([]string{
+			"docs/guides/contracts.md", "docs/guides/solidity.md", "docs/guides/feeds.md", "docs/guides/pools.md",
+		}, file)
 		for _, block := range blocks(read(t, file)) {
 			found := onchain
 			for _, s := range calls {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/big"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,7 +19,6 @@ import (
 
 // Contract is a call to a view function that returns numbers.
 type Contract struct {
-	ChainID  uint64
 	Address  common.Address
 	Calldata hexutil.Bytes
 }
@@ -27,20 +27,24 @@ type Contract struct {
 const WordSize = 32
 
 func (p *parser) parseContract(v value, keys map[string]value) *Contract {
-	p.require(v, keys, "rpc", "${ETH_RPC}")
-	p.require(v, keys, "chain_id", "1")
 	p.require(v, keys, "contract", `"0x..."`)
 	p.require(v, keys, "call", "stEthPerToken()")
 	p.require(v, keys, "pair", "WSTETH-STETH")
 	if !keys["exponent"].isSet() {
 		p.require(v, keys, "decimals", "18")
 	}
-	parseChainID := func(text string) (int, error) { return input.Int(text, 1, math.MaxInt) }
 	return &Contract{
-		ChainID:  uint64(scalar(&p.document, keys["chain_id"], parseChainID)),
 		Address:  scalar(&p.document, keys["contract"], parseAddress),
 		Calldata: p.encodeCall(keys["call"], keys["args"]),
 	}
+}
+
+// parseChain parses the keys that contracts and pools share, and returns the chain's ID.
+func (p *parser) parseChain(v value, keys map[string]value) uint64 {
+	p.require(v, keys, "rpc", "${ETH_RPC}")
+	p.require(v, keys, "chain_id", "1")
+	parseID := func(text string) (int, error) { return input.Int(text, 1, math.MaxInt) }
+	return uint64(scalar(&p.document, keys["chain_id"], parseID))
 }
 
 var wordPath = regexp.MustCompile(`^\$\[(0|[1-9]\d{0,3})\]$`)
@@ -65,6 +69,15 @@ func parseAddress(text string) (common.Address, error) {
 
 var signature = regexp.MustCompile(`^[A-Za-z_$][\w$]*\(((?:address|bool|bytes32|uint\d+)(?:,(?:address|bool|bytes32|uint\d+))*)?\)$`)
 
+// spotFunctions are the common functions that return a DEX pool's current price, or what a swap would get now.
+var spotFunctions = []string{
+	"quoteExactInputSingle", "quoteExactOutputSingle", // Uniswap v3's Quoter
+	"slot0", "getSlot0", "globalState", // Uniswap v3, Uniswap v4 and Algebra
+	"getReserves", "getAmountOut", // Uniswap v2 and Solidly
+	"get_dy", "get_dy_underlying", "get_p", "last_price", "last_prices", // Curve
+	"getSpotPrice", "getSpotPriceSansFee", // Balancer
+}
+
 // encodeCall returns the calldata for a function signature and its list of arguments.
 func (p *parser) encodeCall(call, args value) []byte {
 	parts := scalar(&p.document, call, func(text string) ([]string, error) {
@@ -77,6 +90,10 @@ func (p *parser) encodeCall(call, args value) []byte {
 	items := p.items(args, "[1e18]")
 	if parts == nil || (args.isSet() && items == nil) {
 		return nil
+	}
+	if function, _, _ := strings.Cut(parts[0], "("); slices.Contains(spotFunctions, function) {
+		p.warnf(call, "%s returns a spot price, which one trade can move to any value: "+
+			"read a Uniswap v3 pool's average with a pool source instead (see docs/guides/pools.md)", function)
 	}
 	types := strings.FieldsFunc(parts[1], func(r rune) bool { return r == ',' })
 	if len(items) != len(types) {

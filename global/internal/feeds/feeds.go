@@ -19,10 +19,11 @@ import (
 type File struct {
 	Version string // a short hash of the text
 
-	sources map[string]*Source
-	maxAges map[string]time.Duration // by exchange
-	entries map[price.Pair]Feed
-	pairs   []price.Pair // the keys of entries, in file order
+	sources  map[string]*Source
+	maxAges  map[string]time.Duration // by exchange
+	entries  map[price.Pair]Feed
+	pairs    []price.Pair // the keys of entries, in file order
+	warnings []Problem
 }
 
 // Feed says how to price one pair.
@@ -61,6 +62,8 @@ type Ref struct {
 	Named string
 	// Base and Quote override the source's symbols for the market, unless they are empty.
 	Base, Quote string
+	// IsReversed is true if they name an exchange's opposite market, whose price is the reciprocal. It is never queried.
+	IsReversed bool
 }
 
 var (
@@ -224,6 +227,14 @@ func (f *File) Pairs() []price.Pair {
 		return nil
 	}
 	return f.pairs
+}
+
+// Warnings returns the mistakes that leave the file valid.
+func (f *File) Warnings() []Problem {
+	if f == nil {
+		return nil
+	}
+	return f.warnings
 }
 
 // Source returns the custom source with the given name, or nil if there is none.

@@ -34,8 +34,6 @@ type Settings struct {
 	Secret func(name string) (string, error)
 	// Spellings holds each exchange's own names for symbols, such as XBT for BTC.
 	Spellings map[string]map[string]string
-	// Warn, if not nil, is called for each mistake that leaves the file valid.
-	Warn func(Problem)
 }
 
 // parser builds a File.
@@ -78,6 +76,7 @@ func Parse(text string, s Settings) (*File, []Problem) {
 		slices.SortStableFunc(p.problems, func(a, b Problem) int { return a.Line - b.Line })
 		return nil, p.problems
 	}
+	p.file.warnings = p.warnings
 	p.file.Version = fmt.Sprintf("%.8x", sha256.Sum256([]byte(text)))
 	return p.file, nil
 }
@@ -127,6 +126,7 @@ func (p *parser) addEntry(v value) {
 		return n, err
 	}), min(p.Defaults.Minimum, len(feed.Sources)))
 	p.parseSymbols(keys["symbols"], pair, feed.Sources)
+	feed.Minimum = min(feed.Minimum, len(feed.Sources)-len(feed.reversedSources()))
 	if err == nil {
 		p.file.entries[pair] = feed
 		p.file.pairs = append(p.file.pairs, pair)

@@ -34,7 +34,7 @@ type Condition struct {
 	Negated bool   // whether the condition is met by any other value instead
 }
 
-// parseReading parses the keys that both kinds of source share. path validates a path for the kind.
+// parseReading parses the keys that APIs and contracts share. path validates a path for the kind.
 func (p *parser) parseReading(v value, keys map[string]value, path func(string) (string, error)) Reading {
 	d := &p.document
 	switch hasBook := keys["bid"].isSet() || keys["ask"].isSet(); {

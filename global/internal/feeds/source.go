@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/internal/pool"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Source is a custom source: a JSON API or a contract. Its URL, body and JSONPath expressions may contain {BASE},
-// {QUOTE}, {base} and {quote}.
+// Source is a custom source: a JSON API, a contract or a pool. Its URL, body and JSONPath expressions may contain
+// {BASE}, {QUOTE}, {base} and {quote}.
 type Source struct {
 	Pair   price.Pair    // the only market that the source serves; empty if it has placeholders instead
 	MaxAge time.Duration // of the price or the chain's latest block
@@ -22,12 +23,53 @@ type Source struct {
 	MaxHalt time.Duration // the longest time without a price that a halt can explain
 
 	Reading
-	Contract *Contract // nil for a JSON API
+	// A source on a chain has a ChainID, and either a Contract or a Pool. A JSON API has none of them.
+	ChainID  uint64
+	Contract *Contract
+	Pool     *pool.Pool
 
 	template Request // with each ${NAME} unexpanded, so that a secret can be rotated
 	secrets  *secrets
 	// Whether the price is the same for every base, or for every quote. Both are false for an invalid source.
 	ignoresBase, ignoresQuote bool
+}
+
+// sourceKind is one of the kinds of custom source.
+type sourceKind int
+
+const (
+	apiSource sourceKind = iota
+	contractSource
+	poolSource
+)
+
+// kindOf tells a source's kind from its keys. Several keys give each kind away, so that a missing one is reported as such.
+func (p *parser) kindOf(v value) sourceKind {
+	hasAny := func(names ...string) bool {
+		return slices.ContainsFunc(p.members(v, maxItems), func(m value) bool { return slices.Contains(names, m.name) })
+	}
+	switch {
+	case hasAny("pool", "tokens", "min_depth"):
+		return poolSource
+	case hasAny("rpc", "contract", "call"):
+		return contractSource
+	}
+	return apiSource
+}
+
+// sharedKeys are the keys that every kind of source takes.
+var sharedKeys = []string{"headers", "max_age", "refresh", "pair", "min", "max"}
+
+// keys returns the keys that a kind of source takes besides sharedKeys.
+func (k sourceKind) keys() []string {
+	reading := []string{"price", "bid", "ask", "exponent", "decimals", "invert", "time", "timezone", "halt_if", "max_halt"}
+	switch k {
+	case poolSource:
+		return []string{"rpc", "chain_id", "pool", "tokens", "window", "min_depth"}
+	case contractSource:
+		return append([]string{"rpc", "chain_id", "contract", "call", "args"}, reading...)
+	}
+	return append([]string{"url", "body"}, reading...)
 }
 
 // addSource parses a member of the sources section. It adds even an invalid source, so that the pairs that use
@@ -43,26 +85,23 @@ func (p *parser) addSource(v value) {
 	case !sourceName.MatchString(name):
 		p.failf(v, "want a name of up to 32 letters, digits, - and _, starting with a letter")
 	}
-	known := []string{"url", "body"}
-	isContract := slices.ContainsFunc(p.members(v, maxItems), func(m value) bool {
-		return m.name == "rpc" || m.name == "contract" || m.name == "call"
-	})
-	if isContract {
-		known = []string{"rpc", "chain_id", "contract", "call", "args"}
-	}
-	keys := p.fields(v, append(known, "price", "bid", "ask", "exponent", "decimals", "invert", "time", "timezone",
-		"halt_if", "headers", "max_age", "refresh", "max_halt", "pair", "min", "max")...)
+	kind := p.kindOf(v)
+	keys := p.fields(v, slices.Concat(kind.keys(), sharedKeys)...)
 	s := &Source{
-		template: p.parseRequest(keys[known[0]], keys["headers"], keys["body"]),
+		template: p.parseRequest(cmp.Or(keys["url"], keys["rpc"]), keys["headers"], keys["body"]),
 		secrets:  p.secrets,
 		Pair:     scalar(&p.document, keys["pair"], input.Pair),
 		Bounds:   p.parseBounds(keys),
 	}
 	p.parseDurations(keys, s)
-	if isContract {
-		s.Contract, s.Reading = p.parseContract(v, keys), p.parseReading(v, keys, parseWordPath)
-	} else {
+	switch kind {
+	case apiSource:
 		p.parseAPI(v, keys, s)
+	case contractSource:
+		s.ChainID, s.Contract = p.parseChain(v, keys), p.parseContract(v, keys)
+		s.Reading = p.parseReading(v, keys, parseWordPath)
+	case poolSource:
+		s.ChainID, s.Pool = p.parseChain(v, keys), p.parsePool(v, keys, s.Pair)
 	}
 	p.file.sources[name], p.sourceAt[name] = s, v
 }

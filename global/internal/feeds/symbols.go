@@ -39,6 +39,7 @@ func (p *parser) parseSymbols(v value, pair price.Pair, refs []Ref) {
 				}
 			}
 			refs[i].Base, refs[i].Quote, _ = strings.Cut(text, "/")
+			refs[i].IsReversed = p.isReversed(refs[i], pair)
 			return text, nil
 		})
 	}
@@ -65,16 +66,19 @@ type entrySource struct {
 	name string
 }
 
-// checkReversed looks for exchanges whose symbols name the opposite market, in the feeds that the node uses. It rejects
-// those that set a price. The others are removed with a warning, because they would set it as soon as the remaining
-// sources didn't list the pair.
+// checkReversed reports the reversed sources of the feeds that the node uses. It rejects those that would set a price.
+// A feed works without the others, so they get only a warning.
 func (p *parser) checkReversed() {
-	for _, feed := range p.file.Needed(p.Pairs, p.Defaults) {
-		reversed := slices.DeleteFunc(slices.Clone(feed.Sources), func(r Ref) bool { return !p.isReversed(r, feed.Pair) })
+	pairs := p.Pairs
+	if len(pairs) == 0 { // a devnet then signs every pair in the file
+		pairs = p.file.Pairs()
+	}
+	for _, feed := range p.file.Needed(pairs, p.Defaults) {
+		reversed := feed.reversedSources()
 		if len(reversed) == 0 {
 			continue
 		}
-		setsPrice := reversed[0] == feed.Sources[0]
+		setsPrice := feed.Sources[0].IsReversed
 		if feed.Rule == Median {
 			setsPrice = 2*len(reversed) >= len(feed.Sources)
 		}
@@ -85,8 +89,8 @@ func (p *parser) checkReversed() {
 				"which also works as a leg", ref.Name, market.Quote(), market.Base())
 			if setsPrice {
 				p.failf(at, "%s: %s", mistake, fix)
-			} else if p.removeSource(feed.Pair, ref.Name) && p.Warn != nil {
-				p.Warn(Problem{Line: at.line, Key: at.key, Text: mistake + ", so the source is ignored: " + fix})
+			} else {
+				p.warnf(at, "%s, so the source is ignored: %s", mistake, fix)
 			}
 		}
 	}
@@ -100,12 +104,6 @@ func (p *parser) isReversed(ref Ref, pair price.Pair) bool {
 	return p.isExchange(ref.Name) && ref.Quote != "" && means(ref.Base, market.Quote()) && means(ref.Quote, market.Base())
 }
 
-// removeSource removes a source from a pair's entry, and reports whether it was still there.
-func (p *parser) removeSource(pair price.Pair, name string) bool {
-	entry := p.file.entries[pair]
-	count := len(entry.Sources)
-	entry.Sources = slices.DeleteFunc(entry.Sources, func(r Ref) bool { return r.Name == name })
-	entry.Minimum = min(entry.Minimum, len(entry.Sources))
-	p.file.entries[pair] = entry
-	return len(entry.Sources) < count
+func (f Feed) reversedSources() []Ref {
+	return slices.DeleteFunc(slices.Clone(f.Sources), func(r Ref) bool { return !r.IsReversed })
 }

@@ -2,6 +2,7 @@ package feeds_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -47,9 +48,8 @@ func parseReversed(pair price.Pair, entries string) (_ *feeds.File, problems, wa
 	s := settings(3)
 	s.Pairs = []price.Pair{pair}
 	s.Spellings = map[string]map[string]string{"kraken": {"BTC": "XBT"}}
-	s.Warn = func(problem feeds.Problem) { warnings = append(warnings, problem) }
 	file, problems := feeds.Parse(symbolAPI+"pairs: {"+entries+"}", s)
-	return file, problems, warnings
+	return file, problems, file.Warnings()
 }
 
 func TestReversedSymbolsThatSetThePriceAreRejected(t *testing.T) {
@@ -86,9 +86,20 @@ func TestOutvotedReversedSourceIsIgnoredWithAWarning(t *testing.T) {
 		if problems != nil || len(warnings) != 1 || !message.Mentions(warnings[0].Text, "reciprocal…ignore…invert: true") {
 			t.Fatalf("%s: got the problems %v and the warnings %v, want only a warning", entry, problems, warnings)
 		}
-		if feed := file.Feed("USD-ETH", feeds.Feed{}); fmt.Sprint(feed.Sources, feed.Minimum) != want {
-			t.Errorf("%s: got the sources %v and the minimum %d, want %s", entry, feed.Sources, feed.Minimum, want)
+		feed := file.Feed("USD-ETH", feeds.Feed{})
+		queried := slices.DeleteFunc(feed.Sources, func(r feeds.Ref) bool { return file.WhyNotQueried(r, feed.Pair, nil) != nil })
+		if fmt.Sprint(queried, feed.Minimum) != want {
+			t.Errorf("%s: got the sources %v and the minimum %d, want %s", entry, queried, feed.Minimum, want)
 		}
+	}
+}
+
+func TestReversedSymbolsAreRejectedIfTheFileChoosesThePairs(t *testing.T) {
+	t.Parallel()
+	s := settings(0)
+	s.Pairs = nil
+	if _, problems := feeds.Parse("pairs: {USD-ETH: {sources: [kraken], symbols: {kraken: ETH/USD}}}", s); len(problems) != 1 {
+		t.Errorf("got the problems %v, want one", problems)
 	}
 }
 

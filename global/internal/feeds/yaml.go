@@ -40,14 +40,28 @@ type value struct {
 
 func (v value) isSet() bool { return v.node != nil }
 
+func (v value) isMapping() bool { return v.isSet() && v.node.Kind == yaml.MappingNode }
+
 // document reads YAML nodes and collects the problems. An invalid value is read as zero.
-type document struct{ problems []Problem }
+type document struct {
+	problems []Problem
+	warnings []Problem // these leave the file valid
+}
 
 func (d *document) failf(v value, format string, args ...any) {
-	problem := Problem{Line: v.line, Key: v.key, Text: fmt.Sprintf(format, args...)}
-	if len(d.problems) < maxProblems && !slices.Contains(d.problems, problem) {
-		d.problems = append(d.problems, problem)
+	d.problems = addProblem(d.problems, v, fmt.Sprintf(format, args...))
+}
+
+func (d *document) warnf(v value, format string, args ...any) {
+	d.warnings = addProblem(d.warnings, v, fmt.Sprintf(format, args...))
+}
+
+func addProblem(problems []Problem, v value, text string) []Problem {
+	problem := Problem{Line: v.line, Key: v.key, Text: text}
+	if len(problems) == maxProblems || slices.Contains(problems, problem) {
+		return problems
 	}
+	return append(problems, problem)
 }
 
 // syntaxReason extracts the reason for a syntax error, up to any word that is quoted from the file.

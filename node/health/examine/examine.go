@@ -186,7 +186,7 @@ func checkIgnored(warnings []string) []health.Check {
 		return passed("settings", "all %d settings are valid", len(config.Settings()))
 	}
 	check := health.New("settings", health.Warning, health.Named(warnings, "; "))
-	check.Meaning = "The node will start, but these values have no effect or don't work."
+	check.Meaning = "The node will start, but these values have no effect, don't work or are unsafe."
 	return []health.Check{check}
 }
 

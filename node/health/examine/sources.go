@@ -53,22 +53,52 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 			"A halted pair gets no price, and raises no alert.", "If the market is open, correct halt_if in GP_FEEDS.")[0]
 	}
 	ofCulprit, ofOthers := e.listResponses(quotes, culprit)
+	depths, poolWarnings := e.reviewPools()
+	ofOthers += depths
 	if culprit != "" && ofOthers != "" {
 		ofOthers = "\n" + ofOthers // a paragraph of its own
 		check.Background = ofOthers
 	}
 	check.Detail += ofCulprit + ofOthers
-	warnings := e.adviseBounds(quotes)
 	snapshot.Sources = soleSources(quotes)
 	snapshot.Thin = matching(quotes, func(q price.Quote) bool { return q.Thin })
+	warnings := slices.Concat(poolWarnings, e.adviseBounds(quotes))
 	if few := health.Judge("sources", snapshot); few.State != health.OK {
-		for _, advice := range warnings { // both belong to the sources check, which may appear only once
-			few.Detail += "\n" + advice.Detail
-			few.Remedy += "\n" + advice.Remedy
-		}
-		warnings = []health.Check{few}
+		warnings = slices.Insert(warnings, 0, few)
 	}
-	return append([]health.Check{check, health.Judge("live_prices", snapshot)}, warnings...)
+	return append([]health.Check{check, health.Judge("live_prices", snapshot)}, mergeWarnings(warnings)...)
+}
+
+// mergeWarnings combines warnings of the same check, because a check may appear only once.
+func mergeWarnings(warnings []health.Check) []health.Check {
+	if len(warnings) == 0 {
+		return nil
+	}
+	merged := warnings[0]
+	for _, other := range warnings[1:] {
+		merged.Detail += "\n" + other.Detail
+		merged.Remedy += "\n" + other.Remedy
+	}
+	return []health.Check{merged}
+}
+
+// reviewPools returns a line with the depth of each pool that has given a price, and warnings about their settings.
+func (e *examination) reviewPools() (depths string, warnings []health.Check) {
+	for _, name := range e.cfg.Feeds.Names(e.cfg.Sources) {
+		custom := e.cfg.Feeds.Source(name)
+		if custom == nil || custom.Pool == nil {
+			continue
+		}
+		summary, risks := custom.Pool.Review()
+		if summary != "" {
+			depths += fmt.Sprintf("\n%s %s", name, summary)
+		}
+		for _, risk := range risks {
+			warnings = append(warnings, withAdvice(warned("sources", "%s %s", name, risk.Problem),
+				"The pool gives a price now, but that price could stop or be wrong.", risk.Remedy)...)
+		}
+	}
+	return depths, warnings
 }
 
 // matching returns the pairs and legs with a finding. It omits a leg whose pair has the same finding.

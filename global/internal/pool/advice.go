@@ -1,0 +1,156 @@
+package pool
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/gossip-price/gossip-price/global"
+)
+
+// Refusal says why a pool gives no price, although its RPC works.
+type Refusal struct{ reason, remedy string }
+
+func (r *Refusal) Error() string { return r.reason }
+
+// Remedy returns what an operator should do.
+func (r *Refusal) Remedy() string { return r.remedy }
+
+const supportedPools = "Set pool to the address of a Uniswap v3 pool, or of one with the same observe function. " +
+	"Uniswap v2 and v4 pools have none."
+
+func notAPool() *Refusal {
+	return &Refusal{"there is no pool at this address on this chain", supportedPools}
+}
+
+func otherTokens(token0, token1 common.Address) *Refusal {
+	return &Refusal{
+		fmt.Sprintf("the pool trades %s and %s, which are not the addresses in tokens", token0, token1),
+		"Correct the source's pool or tokens in GP_FEEDS.",
+	}
+}
+
+func notAToken(name, function string) *Refusal {
+	return &Refusal{fmt.Sprintf("the token %s has no valid %s", name, function), "Use a pool of two ERC-20 tokens."}
+}
+
+func (p *Pool) swappedTokens(t tokens) *Refusal {
+	return &Refusal{
+		fmt.Sprintf("the addresses in tokens are swapped: on the chain, %s is %s", p.Pair, t.symbols()),
+		"Swap the two addresses in the source's tokens. Otherwise the price would be the reciprocal.",
+	}
+}
+
+func (p *Pool) tooNew(s *state) *Refusal {
+	if s.capacity == 0 {
+		return &Refusal{
+			fmt.Sprintf("the pool is not a Uniswap v3 pool, or has no %s average yet", p.window()),
+			supportedPools,
+		}
+	}
+	return &Refusal{
+		fmt.Sprintf("the pool is too new, or keeps too few observations for a %s average", p.window()),
+		fmt.Sprintf("%s If that is done, wait up to %s.", p.howToKeepMore(), p.window()),
+	}
+}
+
+// ethereumBlockTime is the longest block time of the common chains.
+const ethereumBlockTime = 12 * time.Second
+
+// capacityFor returns how many observations cover the window if every block has a trade.
+func (p *Pool) capacityFor(blockTime time.Duration) int64 {
+	return int64((p.Window+blockTime-1)/blockTime) + 1
+}
+
+func (p *Pool) howToKeepMore() string {
+	return fmt.Sprintf("From any account, call the pool's increaseObservationCardinalityNext(uint16) with %d if the "+
+		"chain has 12-second blocks, or %d for 2-second blocks.", p.capacityFor(ethereumBlockTime), p.capacityFor(2*time.Second))
+}
+
+func abandoned() *Refusal {
+	return &Refusal{
+		"the pool is abandoned: it has no liquidity at its current price",
+		"Anyone can move an empty pool to any price. Add liquidity, or set pool to one that has some.",
+	}
+}
+
+func (p *Pool) recentlyThin(s *state) *Refusal {
+	return &Refusal{
+		fmt.Sprintf("the pool was too thin within the last %s: %s", p.window(), p.describeDepth(s)),
+		fmt.Sprintf("Wait. If the pool keeps its liquidity, the price returns within %s.", p.window()),
+	}
+}
+
+func (p *Pool) tooThin(s *state) *Refusal {
+	return &Refusal{
+		"the pool is too thin: " + p.describeDepth(s),
+		"Add liquidity, or use a deeper pool. Lower min_depth only if you accept a price that is cheaper to manipulate.",
+	}
+}
+
+func outOfRange() *Refusal {
+	return &Refusal{
+		"the pool's average is out of range: want a price from 10^-14 to 10^20",
+		"Check the pool's price. If it is right, use a pool with another quote token.",
+	}
+}
+
+// window formats Window without zero units, as in 30m or 1h.
+func (p *Pool) window() string {
+	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(p.Window.String())
+}
+
+// symbols returns the pair as the chain names it.
+func (t tokens) symbols() string {
+	return cmp.Or(t.base.symbol, "?") + "/" + cmp.Or(t.quote.symbol, "?")
+}
+
+const depthDigits = 3
+
+func (p *Pool) describeDepth(s *state) string {
+	return fmt.Sprintf("its depth is %s %s now and %s over %s (min_depth is %s)",
+		formatDepth(s.present), p.Pair.Quote(), formatDepth(s.mean), p.window(), p.MinDepth)
+}
+
+func formatDepth(a *average) string {
+	if a.depth.Cmp(minPrice) < 0 {
+		return "0"
+	}
+	return formatDigits(a.depth, depthDigits)
+}
+
+// Warning is a risk in a pool that gives a price.
+type Warning struct{ Problem, Remedy string }
+
+// Review describes the pool and its risks as Read last saw them. It returns nothing unless Read has got a price,
+// because a Refusal already says what is wrong.
+func (p *Pool) Review() (summary string, warnings []Warning) {
+	s := p.latest.Load()
+	if s == nil || p.judge(s) != nil {
+		return "", nil
+	}
+	if s.quote.symbol != "" && !s.quote.fits(p.Pair.Quote()) {
+		warnings = append(warnings, Warning{
+			fmt.Sprintf("takes a price in %s for one in %s", s.quote.symbol, p.Pair.Quote()),
+			fmt.Sprintf("Unless the two are the same asset, write the token's own symbol instead of %s in pair, "+
+				"in tokens and after the source's name.", p.Pair.Quote()),
+		})
+	}
+	if s.capacity > 0 && s.capacity < p.capacityFor(ethereumBlockTime) {
+		warnings = append(warnings, Warning{
+			fmt.Sprintf("keeps only %s, so trading can stop its price", global.Plural(int(s.capacity), "observation")),
+			p.howToKeepMore(),
+		})
+	}
+	if product(toFloat(p.MinDepth), parseFloat("100")).Cmp(s.mean.depth) < 0 {
+		warnings = append(warnings, Warning{
+			"would still give a price after losing 99% of its depth",
+			fmt.Sprintf("Raise min_depth to about half of the pool's depth, such as %s.",
+				formatDigits(product(s.mean.depth, parseFloat("0.5")), 2)),
+		})
+	}
+	return fmt.Sprintf("trades %s, and %s", s.symbols(), p.describeDepth(s)), warnings
+}

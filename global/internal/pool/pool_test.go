@@ -1,0 +1,134 @@
+package pool_test
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"math/rand/v2"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/gossip-price/gossip-price/global/internal/pool"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/message"
+	"github.com/gossip-price/gossip-price/test/pooltest"
+)
+
+// define returns the definition of a pool whose base is its first token.
+func define(chain *pooltest.Pool, minDepth string) *pool.Pool {
+	depth, _ := price.Parse(minDepth)
+	return &pool.Pool{
+		Address: chain.Address, Pair: "ACME-USDC", Base: chain.Tokens[0].Address, Quote: chain.Tokens[1].Address,
+		Window: 30 * time.Minute, MinDepth: depth,
+	}
+}
+
+func callerOf(chain *pooltest.Pool) pool.Caller {
+	return func(to common.Address, data []byte) ([]byte, error) { return chain.Call(to, data), nil }
+}
+
+// The sums are just past an end of their ranges, so they have wrapped around within the window.
+func TestPriceFollowsTheTickForAnyOrderDecimalsAndSums(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 500 {
+		chain := pooltest.New()
+		chain.Tick, chain.Liquidity = random.Int64N(100_000)-50_000, 1e18
+		chain.TickSum.SetInt64(1<<55 + chain.Tick*random.Int64N(1800))
+		chain.LiquiditySum.Lsh(big.NewInt(random.Int64N(1800)), 68)
+		for i := range chain.Tokens {
+			chain.Tokens[i].Symbol, chain.Tokens[i].Decimals = "", 6+random.Int64N(7)
+		}
+		p := define(chain, "0.000000001")
+		want := math.Pow(1.0001, float64(chain.Tick)) * math.Pow10(int(chain.Tokens[0].Decimals-chain.Tokens[1].Decimals))
+		if random.IntN(2) == 0 {
+			p.Base, p.Quote, want = p.Quote, p.Base, 1/want
+		}
+		average, err := p.Read(callerOf(chain))
+		if got, _ := strconv.ParseFloat(average.String(), 64); math.Abs(got/want-1) > 1e-8 {
+			t.Fatalf("%+v with the base %s: got %v (error: %v), want %v", chain, p.Base, got, err, want)
+		}
+	}
+}
+
+func TestReadSaysWhatIsWrongAndWhatToDo(t *testing.T) {
+	t.Parallel()
+	type chain = pooltest.Pool
+	for want, change := range map[string]func(*chain){
+		"too new…30m…increaseObservationCardinalityNext…151…901": func(c *chain) { c.Age = 29 * time.Minute },
+		"abandoned…Add liquidity":                                func(c *chain) { c.Liquidity = 0 },
+		"too thin…503 USDC now…min_depth is 2500…Add liquidity":  func(c *chain) { c.Liquidity /= 10 },
+		"too thin…2490 USDC now":                                 func(c *chain) { c.Tokens[1].Balance = 2490e6 },
+		"out of range":                                           func(c *chain) { c.Tokens[0].Decimals = 30 },
+		"no pool…Uniswap v3":                                     func(c *chain) { c.Address = common.Address{} },
+		"trades 0x…not the addresses in tokens":                  func(c *chain) { c.Tokens[0].Address = common.Address{1} },
+		"token USDC has no valid decimals":                       func(c *chain) { c.Tokens[1].Decimals = 256 },
+		"swapped…ACME-USDC is USDC.e/?":                          func(c *chain) { c.Tokens[0].Symbol, c.Tokens[1].Symbol = "USDC.e", "" },
+		"not that of a Uniswap v3 pool":                          func(c *chain) { c.Tick = 1e9 },
+	} {
+		c := pooltest.New()
+		p := define(c, "2500")
+		change(c)
+		got, err := p.Read(callerOf(c))
+		refusal, ok := errors.AsType[*pool.Refusal](err)
+		if !ok || !message.Mentions(refusal.Error()+refusal.Remedy(), want) {
+			t.Errorf("got the price %s and the error %#v, want %s", got, err, want)
+		}
+		if _, err := p.Read(callerOf(pooltest.New())); err != nil && want != "out of range" { // decimals are read only once
+			t.Errorf("%s: the pool has been fixed, but got the error %v", want, err)
+		}
+	}
+}
+
+func TestPriceWithTooFewDigitsIsRefused(t *testing.T) {
+	t.Parallel()
+	for decimals, want := range map[int64]string{20: "0.00000000000002 <nil>", 21: "out of range"} {
+		c := pooltest.New()
+		c.Tokens[1].Decimals = decimals
+		got, err := define(c, "0.000000000000000001").Read(callerOf(c))
+		if !message.Mentions(fmt.Sprint(got, " ", err), want) {
+			t.Errorf("%d decimals: got %s and the error %v, want %s", decimals, got, err, want)
+		}
+	}
+}
+
+func TestSymbolsThatFitBothWaysAreNotTakenForSwapped(t *testing.T) {
+	t.Parallel()
+	c := pooltest.New()
+	c.Tokens[0].Symbol, c.Tokens[1].Symbol = "wstETH", "WETH"
+	for pair, isSwapped := range map[price.Pair]bool{"WSTETH-ETH": false, "LIDO-ETH": false, "ETH-WSTETH": true} {
+		p := define(c, "2500")
+		p.Pair = pair
+		if _, err := p.Read(callerOf(c)); (err != nil) != isSwapped {
+			t.Errorf("%s: got the error %v, want one: %t", pair, err, isSwapped)
+		}
+	}
+}
+
+func TestReadGetsThroughARateLimit(t *testing.T) {
+	t.Parallel()
+	const limit, attempts = 4, 5 // at worst, two of the calls go to the constants, and there are seven
+	c, errLimit := pooltest.New(), errors.New("rate limit")
+	p := define(c, "2500")
+	var err error
+	for range attempts {
+		var calls atomic.Int32
+		_, err = p.Read(func(to common.Address, data []byte) ([]byte, error) {
+			if calls.Add(1) > limit {
+				return nil, errLimit
+			}
+			return c.Call(to, data), nil
+		})
+		if err != nil && !errors.Is(err, errLimit) {
+			t.Fatalf("got the error %v, want the caller's", err)
+		}
+	}
+	if err != nil {
+		t.Errorf("got the error %v after %d attempts, want a price", err, attempts)
+	}
+}
