@@ -3,6 +3,7 @@
 #
 # Update these by hand: the Go image, which the Dockerfile and the workflows share (see scripts/images.sh),
 # actionlint.mod and apidiff.mod in scripts/tools, and WHEEL_TOOLS in scripts/release.sh.
+# test/onchain/testdata/uniswap stays at the versions that Uniswap deployed.
 version: 2
 updates:
   - package-ecosystem: gomod

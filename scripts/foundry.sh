@@ -39,7 +39,7 @@ main() {
   FOUNDRY_DENY=warnings bash -ec "$commands"
   cd docs/examples/foundry
   say "forge fmt"
-  forge fmt --check "${files[@]}"
+  forge fmt --check "${files[@]}" ../../../test/onchain/testdata/uniswap/Pools.sol
   say "forge lint"
   forge lint --deny warnings "${files[@]}"
   say "passed in $SECONDS s"
