@@ -47,7 +47,7 @@ func (f *fetch) queryPool(ctx context.Context, s *source, r request) ([]rules.Re
 	}
 	average, err := s.custom.Pool.Read(func(contract common.Address, calldata []byte) ([]byte, error) {
 		output, failure := f.callAt(ctx, s, head, contract, calldata)
-		if failure != nil && !errors.Is(failure, errReverted) {
+		if failure != nil { // a nil *requestError is not a nil error
 			return nil, failure
 		}
 		return output, nil
@@ -55,7 +55,7 @@ func (f *fetch) queryPool(ctx context.Context, s *source, r request) ([]rules.Re
 	if failure, ok := errors.AsType[*requestError](err); ok {
 		return nil, failure
 	}
-	if refusal, ok := errors.AsType[*pool.Refusal](err); ok {
+	if refusal, ok := errors.AsType[*pool.RefusalError](err); ok {
 		result := rules.Failed(&requestError{error: refusal, cause: CauseMalformed, remedy: refusal.Remedy()})
 		return slices.Repeat([]rules.Result{result}, len(r.listings)), nil
 	}
@@ -108,8 +108,6 @@ func checkBlock(s *feeds.Source, at, now time.Time) *requestError {
 	return nil
 }
 
-var errReverted = errors.New("the call reverted")
-
 // callRPC sends one JSON-RPC request and decodes its result. It doesn't use ethclient, so that the requests get the
 // same limits, backoff and secret handling as those of other sources.
 func (f *fetch) callRPC(ctx context.Context, s *source, result any, method string, params ...any) *requestError {
@@ -124,12 +122,13 @@ func (f *fetch) callRPC(ctx context.Context, s *source, result any, method strin
 		Error  *struct {
 			Code    int
 			Message string
+			Data    json.RawMessage // where some servers mention a revert
 		}
 	}
 	err := json.Unmarshal(response.body, &reply)
 	switch {
-	case err == nil && reply.Error != nil && strings.Contains(strings.ToLower(reply.Error.Message), "revert"):
-		return newRequestError(CauseMalformed, "%w: check contract, call and args", errReverted)
+	case err == nil && reply.Error != nil && strings.Contains(strings.ToLower(reply.Error.Message+string(reply.Error.Data)), "revert"):
+		return newRequestError(CauseMalformed, "%w: check contract, call and args", pool.ErrReverted)
 	case err == nil && reply.Error != nil:
 		return response.annotate(newServerFault("%s failed with JSON-RPC error %d", method, reply.Error.Code), f.Now())
 	case err != nil || string(reply.Result) == "null" || json.Unmarshal(reply.Result, result) != nil:

@@ -194,6 +194,7 @@ func TestContractSourceRejectsBadRPCResponses(t *testing.T) {
 		"eth_chainId failed with JSON-RPC error": {"eth_chainId": `"error": {"code": -32000, "message": "bad key ` + token + `"}`},
 		"eth_call is not a valid":                {"eth_call": `"result": "` + token + `"`},
 		"reverted":                               {"eth_call": `"error": {"code": 3, "message": "execution reverted"}`},
+		"the call reverted":                      {"eth_call": `"error": {"code": -32015, "message": "VM execution error", "data": "revert"}`},
 		"returned nothing":                       {"eth_call": `"result": "0x"`},
 		"returned 33 bytes":                      {"eth_call": `"result": "0x` + strings.Repeat("1", 66) + `"`},
 		"returned several values":                {"eth_call": `"result": "0x` + strings.Repeat("0", 127) + `1"`},

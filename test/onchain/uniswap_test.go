@@ -57,7 +57,7 @@ func newUniswap(s *shell, past time.Duration, tokens ...token) *uniswap {
 	s.check(err)
 	s.run(fmt.Sprintf("(cd %q; cp %q .; .bin/solcjs --bin --base-path . --output-dir %q Pools.sol)", modules, contracts, s.dir))
 	var factory struct{ Bytecode string }
-	artifact := filepath.Join(modules, "@uniswap/v3-core/artifacts/contracts/UniswapV3Factory.sol/UniswapV3Factory.json")
+	artifact := modules + "/@uniswap/v3-core/artifacts/contracts/UniswapV3Factory.sol/UniswapV3Factory.json"
 	s.check(json.Unmarshal([]byte(s.read(artifact)), &factory))
 	u.factory, u.trader = u.deploy(factory.Bytecode), u.deploy(`"$(cat Pools_sol_Trader.bin)"`)
 	for _, t := range tokens {

@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"errors"
 	"math/big"
 	"slices"
 
@@ -10,22 +11,37 @@ import (
 
 const wordSize = 32 // bytes in an ABI value
 
-// Caller calls a view function, always at the same block. The output of a call that reverts is empty. It must be safe
-// for concurrent use.
+// Caller calls a view function, always at the same block. It must be safe for concurrent use.
 type Caller func(contract common.Address, calldata []byte) (output []byte, _ error)
 
-// words calls a function, and returns its output as unsigned numbers. There are none if the call reverts, or if the
-// address has no contract.
-func (call Caller) words(contract common.Address, signature string, args ...*big.Int) (words []*big.Int, _ error) {
+// ErrReverted is what a Caller's error wraps if the function reverts.
+var ErrReverted = errors.New("the call reverted")
+
+// result is the outcome of a call. If it has no words and hasn't reverted, the address has no contract.
+type result struct {
+	words    []*big.Int // unsigned
+	reverted bool
+}
+
+// do calls a function whose arguments are the given words.
+func (call Caller) do(contract common.Address, signature string, args ...*big.Int) (r result, _ error) {
 	calldata := crypto.Keccak256([]byte(signature))[:4]
 	for _, arg := range args {
 		calldata = append(calldata, common.BigToHash(arg).Bytes()...)
 	}
 	output, err := call(contract, calldata)
-	for word := range slices.Chunk(output, wordSize) {
-		words = append(words, new(big.Int).SetBytes(word))
+	switch {
+	case errors.Is(err, ErrReverted):
+		return result{reverted: true}, nil
+	case err != nil:
+		return r, err
+	case len(output)%wordSize != 0:
+		return r, invalidResult(signature)
 	}
-	return words, err
+	for word := range slices.Chunk(output, wordSize) {
+		r.words = append(r.words, new(big.Int).SetBytes(word))
+	}
+	return r, nil
 }
 
 // encodeArray returns the words of a function's only argument, if that is an array: its offset, length and items.

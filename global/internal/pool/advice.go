@@ -11,47 +11,51 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// Refusal says why a pool gives no price, although its RPC works.
-type Refusal struct{ reason, remedy string }
+// RefusalError says why a pool gives no price, although its RPC works.
+type RefusalError struct{ reason, remedy string }
 
-func (r *Refusal) Error() string { return r.reason }
+func (r *RefusalError) Error() string { return r.reason }
 
 // Remedy returns what an operator should do.
-func (r *Refusal) Remedy() string { return r.remedy }
+func (r *RefusalError) Remedy() string { return r.remedy }
 
 const supportedPools = "Set pool to the address of a Uniswap v3 pool, or of one with the same observe function. " +
 	"Uniswap v2 and v4 pools have none."
 
-func notAPool() *Refusal {
-	return &Refusal{"there is no pool at this address on this chain", supportedPools}
+func notAPool() *RefusalError {
+	return &RefusalError{"there is no pool at this address on this chain", supportedPools}
 }
 
-func otherTokens(token0, token1 common.Address) *Refusal {
-	return &Refusal{
+func otherTokens(token0, token1 common.Address) *RefusalError {
+	return &RefusalError{
 		fmt.Sprintf("the pool trades %s and %s, which are not the addresses in tokens", token0, token1),
 		"Correct the source's pool or tokens in GP_FEEDS.",
 	}
 }
 
-func notAToken(name, function string) *Refusal {
-	return &Refusal{fmt.Sprintf("the token %s has no valid %s", name, function), "Use a pool of two ERC-20 tokens."}
+func notAToken(name, function string) *RefusalError {
+	return &RefusalError{fmt.Sprintf("the token %s has no valid %s", name, function), "Use a pool of two ERC-20 tokens."}
 }
 
-func (p *Pool) swappedTokens(t tokens) *Refusal {
-	return &Refusal{
+func invalidResult(function string) *RefusalError {
+	return &RefusalError{fmt.Sprintf("the result of %s is invalid", function), "Try another RPC. " + supportedPools}
+}
+
+func (p *Pool) swappedTokens(t tokens) *RefusalError {
+	return &RefusalError{
 		fmt.Sprintf("the addresses in tokens are swapped: on the chain, %s is %s", p.Pair, t.symbols()),
 		"Swap the two addresses in the source's tokens. Otherwise the price would be the reciprocal.",
 	}
 }
 
-func (p *Pool) tooNew(s *state) *Refusal {
+func (p *Pool) tooNew(s *state) *RefusalError {
 	if s.capacity == 0 {
-		return &Refusal{
+		return &RefusalError{
 			fmt.Sprintf("the pool is not a Uniswap v3 pool, or has no %s average yet", p.window()),
 			supportedPools,
 		}
 	}
-	return &Refusal{
+	return &RefusalError{
 		fmt.Sprintf("the pool is too new, or keeps too few observations for a %s average", p.window()),
 		fmt.Sprintf("%s If that is done, wait up to %s.", p.howToKeepMore(), p.window()),
 	}
@@ -70,29 +74,29 @@ func (p *Pool) howToKeepMore() string {
 		"chain has 12-second blocks, or %d for 2-second blocks.", p.capacityFor(ethereumBlockTime), p.capacityFor(2*time.Second))
 }
 
-func abandoned() *Refusal {
-	return &Refusal{
+func abandoned() *RefusalError {
+	return &RefusalError{
 		"the pool is abandoned: it has no liquidity at its current price",
 		"Anyone can move an empty pool to any price. Add liquidity, or set pool to one that has some.",
 	}
 }
 
-func (p *Pool) recentlyThin(s *state) *Refusal {
-	return &Refusal{
+func (p *Pool) recentlyThin(s *state) *RefusalError {
+	return &RefusalError{
 		fmt.Sprintf("the pool was too thin within the last %s: %s", p.window(), p.describeDepth(s)),
 		fmt.Sprintf("Wait. If the pool keeps its liquidity, the price returns within %s.", p.window()),
 	}
 }
 
-func (p *Pool) tooThin(s *state) *Refusal {
-	return &Refusal{
+func (p *Pool) tooThin(s *state) *RefusalError {
+	return &RefusalError{
 		"the pool is too thin: " + p.describeDepth(s),
 		"Add liquidity, or use a deeper pool. Lower min_depth only if you accept a price that is cheaper to manipulate.",
 	}
 }
 
-func outOfRange() *Refusal {
-	return &Refusal{
+func outOfRange() *RefusalError {
+	return &RefusalError{
 		"the pool's average is out of range: want a price from 10^-14 to 10^20",
 		"Check the pool's price. If it is right, use a pool with another quote token.",
 	}
@@ -126,18 +130,19 @@ func formatDepth(a *average) string {
 type Warning struct{ Problem, Remedy string }
 
 // Review describes the pool and its risks as Read last saw them. It returns nothing unless Read has got a price,
-// because a Refusal already says what is wrong.
+// because a RefusalError already says what is wrong.
 func (p *Pool) Review() (summary string, warnings []Warning) {
 	s := p.latest.Load()
 	if s == nil || p.judge(s) != nil {
 		return "", nil
 	}
-	if s.quote.symbol != "" && !s.quote.fits(p.Pair.Quote()) {
-		warnings = append(warnings, Warning{
-			fmt.Sprintf("takes a price in %s for one in %s", s.quote.symbol, p.Pair.Quote()),
-			fmt.Sprintf("Unless the two are the same asset, write the token's own symbol instead of %s in pair, "+
-				"in tokens and after the source's name.", p.Pair.Quote()),
-		})
+	for _, t := range []token{s.base, s.quote} {
+		if t.symbol != "" && !t.matches(t.name) {
+			warnings = append(warnings, Warning{
+				fmt.Sprintf("treats the token %s as %s", t.symbol, t.name),
+				fmt.Sprintf("Unless %s is always worth one %s, correct the source's pair and tokens.", t.symbol, t.name),
+			})
+		}
 	}
 	if s.capacity > 0 && s.capacity < p.capacityFor(ethereumBlockTime) {
 		warnings = append(warnings, Warning{

@@ -13,7 +13,6 @@ package pool
 
 import (
 	"cmp"
-	"math/big"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,7 +31,7 @@ type Pool struct {
 	// MinDepth is how much of the quote token sellers must get before the price falls by 2%.
 	MinDepth price.Price
 
-	constants sync.Map // the words that each view in tokens.go has returned
+	constants sync.Map // the result of each view in tokens.go
 	latest    atomic.Pointer[state]
 }
 
@@ -44,7 +43,7 @@ type state struct {
 }
 
 // Read returns the average price over Window. It makes two calls, and the first time seven more. Its error is either
-// one from call, or a *Refusal.
+// one from call, or a *RefusalError.
 func (p *Pool) Read(call Caller) (price.Price, error) {
 	s, err := p.readState(call)
 	if err != nil {
@@ -57,43 +56,44 @@ func (p *Pool) Read(call Caller) (price.Price, error) {
 	return s.mean.price, nil
 }
 
+const observe = "observe(uint32[])"
+
 // readState sends all calls at once, so that a pool takes no more round trips than any other contract.
 func (p *Pool) readState(call Caller) (*state, error) {
 	var (
 		s                              state
-		sums, balance                  []*big.Int
+		sums, balance                  result
 		tokensErr, sumsErr, balanceErr error
 		calls                          sync.WaitGroup
 	)
 	seconds := int64(p.Window / time.Second)
 	calls.Go(func() { s.tokens, tokensErr = p.readTokens(call) })
-	calls.Go(func() { sums, sumsErr = call.words(p.Address, "observe(uint32[])", encodeArray(seconds, 1, 0)...) })
-	calls.Go(func() { balance, balanceErr = call.words(p.Quote, "balanceOf(address)", p.Address.Big()) })
+	calls.Go(func() { sums, sumsErr = call.do(p.Address, observe, encodeArray(seconds, 1, 0)...) })
+	calls.Go(func() { balance, balanceErr = call.do(p.Quote, "balanceOf(address)", p.Address.Big()) })
 	calls.Wait()
 	if err := cmp.Or(tokensErr, sumsErr, balanceErr); err != nil {
 		return nil, err
 	}
-	if len(balance) == 0 {
+	if len(balance.words) == 0 {
 		return nil, notAToken(p.Pair.Quote(), "balanceOf(address)")
 	}
-	if len(sums) == 0 {
+	if sums.reverted {
 		return &s, nil
 	}
-	observations, ok := decodeObservations(sums)
-	if ok {
+	if observations, ok := decodeObservations(sums.words); ok {
 		start, secondAgo, now := observations[0], observations[1], observations[2]
-		s.mean = s.average(start, now, seconds, balance[0])
-		s.present = s.average(secondAgo, now, 1, balance[0])
+		s.mean = s.average(start, now, seconds, balance.words[0])
+		s.present = s.average(secondAgo, now, 1, balance.words[0])
 	}
 	if s.mean == nil || s.present == nil {
-		return nil, &Refusal{"the result of observe is not that of a Uniswap v3 pool", supportedPools}
+		return nil, invalidResult(observe)
 	}
 	return &s, nil
 }
 
-// judge returns why a pool's state gives no price, or nil. The present depth only chooses the advice. If it could
-// stop the price, so could one large sale that is reversed in the next block.
-func (p *Pool) judge(s *state) *Refusal {
+// judge returns why a pool's state gives no price, or nil. It is the mean depth that must reach MinDepth, so that one
+// large sale doesn't stop the price, unless it leaves the pool without liquidity or without the balance to pay.
+func (p *Pool) judge(s *state) *RefusalError {
 	switch {
 	case s.mean == nil:
 		return p.tooNew(s)

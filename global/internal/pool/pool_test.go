@@ -29,7 +29,12 @@ func define(chain *pooltest.Pool, minDepth string) *pool.Pool {
 }
 
 func callerOf(chain *pooltest.Pool) pool.Caller {
-	return func(to common.Address, data []byte) ([]byte, error) { return chain.Call(to, data), nil }
+	return func(to common.Address, data []byte) ([]byte, error) {
+		if output := chain.Call(to, data); output != nil {
+			return output, nil
+		}
+		return nil, pool.ErrReverted
+	}
 }
 
 // The sums are just past an end of their ranges, so they have wrapped around within the window.
@@ -68,19 +73,16 @@ func TestReadSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"no pool…Uniswap v3":                                     func(c *chain) { c.Address = common.Address{} },
 		"trades 0x…not the addresses in tokens":                  func(c *chain) { c.Tokens[0].Address = common.Address{1} },
 		"token USDC has no valid decimals":                       func(c *chain) { c.Tokens[1].Decimals = 256 },
-		"swapped…ACME-USDC is USDC.e/?":                          func(c *chain) { c.Tokens[0].Symbol, c.Tokens[1].Symbol = "USDC.e", "" },
-		"not that of a Uniswap v3 pool":                          func(c *chain) { c.Tick = 1e9 },
+		"swapped…ACME-USDC is USDC/?":                            func(c *chain) { c.Tokens[0].Symbol, c.Tokens[1].Symbol = "USDC", "" },
+		"observe…invalid":                                        func(c *chain) { c.Tick = 1e9 },
 	} {
 		c := pooltest.New()
 		p := define(c, "2500")
 		change(c)
 		got, err := p.Read(callerOf(c))
-		refusal, ok := errors.AsType[*pool.Refusal](err)
+		refusal, ok := errors.AsType[*pool.RefusalError](err)
 		if !ok || !message.Mentions(refusal.Error()+refusal.Remedy(), want) {
 			t.Errorf("got the price %s and the error %#v, want %s", got, err, want)
-		}
-		if _, err := p.Read(callerOf(pooltest.New())); err != nil && want != "out of range" { // decimals are read only once
-			t.Errorf("%s: the pool has been fixed, but got the error %v", want, err)
 		}
 	}
 }
@@ -97,15 +99,60 @@ func TestPriceWithTooFewDigitsIsRefused(t *testing.T) {
 	}
 }
 
-func TestSymbolsThatFitBothWaysAreNotTakenForSwapped(t *testing.T) {
+func TestSwappedTokensAreRecognizedByEitherSymbol(t *testing.T) {
 	t.Parallel()
-	c := pooltest.New()
-	c.Tokens[0].Symbol, c.Tokens[1].Symbol = "wstETH", "WETH"
-	for pair, isSwapped := range map[price.Pair]bool{"WSTETH-ETH": false, "LIDO-ETH": false, "ETH-WSTETH": true} {
-		p := define(c, "2500")
+	for _, c := range []struct {
+		pair        price.Pair
+		base, quote string
+	}{
+		{"WSTETH-ETH", "wstETH", "WETH"},
+		{"LIDO-ETH", "wstETH", "WETH"},
+		{"SUSDE-USD", "sUSDe", "DAI"},
+		{"USDCE-USDC", "USDC.e", "USDC"},
+		{"ETHPLUS-ETH", "ETH+", "WETH"},
+	} {
+		chain := pooltest.New()
+		chain.Tokens[0].Symbol, chain.Tokens[1].Symbol = c.base, c.quote
+		right, swapped := define(chain, "1"), define(chain, "1")
+		right.Pair, swapped.Pair, swapped.Base, swapped.Quote = c.pair, c.pair, right.Quote, right.Base
+		if _, err := right.Read(callerOf(chain)); err != nil {
+			t.Errorf("%v: got the error %v, want a price", c, err)
+		}
+		if got, err := swapped.Read(callerOf(chain)); !message.Mentions(fmt.Sprint(err), "swapped") {
+			t.Errorf("%v swapped: got the price %s and the error %v, want a refusal", c, got, err)
+		}
+	}
+}
+
+func TestSimilarSymbolsAreNotTakenForSwapped(t *testing.T) {
+	t.Parallel()
+	for pair, symbols := range map[price.Pair][2]string{"USDPLUS-USD": {"USD+", "DAI"}, "USDCE-USDC": {"USDC", "USDC"}} {
+		chain := pooltest.New()
+		chain.Tokens[0].Symbol, chain.Tokens[1].Symbol = symbols[0], symbols[1]
+		p := define(chain, "1")
 		p.Pair = pair
-		if _, err := p.Read(callerOf(c)); (err != nil) != isSwapped {
-			t.Errorf("%s: got the error %v, want one: %t", pair, err, isSwapped)
+		if _, err := p.Read(callerOf(chain)); err != nil {
+			t.Errorf("%s with the symbols %s: got the error %v, want a price", pair, symbols, err)
+		}
+	}
+}
+
+func TestEmptyOrTruncatedResultsAreNotKept(t *testing.T) {
+	t.Parallel()
+	for _, length := range []int{0, 31} {
+		chain := pooltest.New()
+		p := define(chain, "2500")
+		got, err := p.Read(func(to common.Address, data []byte) ([]byte, error) {
+			if to == p.Base {
+				return chain.Call(to, data)[:length], nil
+			}
+			return chain.Call(to, data), nil
+		})
+		if err == nil {
+			t.Errorf("with %d bytes of decimals: got the price %s, want an error", length, got)
+		}
+		if got, err := p.Read(callerOf(chain)); got.String() != "2.00003632" {
+			t.Errorf("after %d bytes of decimals: got the price %s and the error %v, want 2.00003632", length, got, err)
 		}
 	}
 }

@@ -21,8 +21,9 @@ type tokens struct {
 }
 
 type token struct {
+	name     string // in the feeds file
+	symbol   string // on the chain; empty if the token has none, or an unusual one
 	decimals int64
-	symbol   string // empty if the token has none, or an unusual one
 }
 
 // view is a function without arguments.
@@ -31,51 +32,19 @@ type view struct {
 	signature string
 }
 
+// constants holds the words that some views have returned.
+type constants map[view][]*big.Int
+
 // readTokens reads the pool's tokens, and checks that they are those of the feeds file.
-func (p *Pool) readTokens(call Caller) (tokens, error) {
-	err := p.fetchConstants(call,
+func (p *Pool) readTokens(call Caller) (t tokens, _ error) {
+	c, err := p.readConstants(call,
 		view{p.Address, "token0()"}, view{p.Address, "token1()"}, view{p.Address, "slot0()"},
 		view{p.Base, "decimals()"}, view{p.Base, "symbol()"},
 		view{p.Quote, "decimals()"}, view{p.Quote, "symbol()"})
 	if err != nil {
-		return tokens{}, err
+		return t, err
 	}
-	t, err := p.decodeTokens()
-	if err != nil {
-		p.constants.Clear() // the pool may not be deployed yet
-	}
-	return t, err
-}
-
-// fetchConstants calls the views that haven't returned yet. It keeps each result even if another call fails, so that it
-// gets through an RPC's rate limit in a few attempts.
-func (p *Pool) fetchConstants(call Caller, views ...view) error {
-	errs := make([]error, len(views))
-	var calls sync.WaitGroup
-	for i, v := range views {
-		if _, isKnown := p.constants.Load(v); isKnown {
-			continue
-		}
-		calls.Go(func() {
-			var words []*big.Int
-			if words, errs[i] = call.words(v.contract, v.signature); errs[i] == nil {
-				p.constants.Store(v, words)
-			}
-		})
-	}
-	calls.Wait()
-	return cmp.Or(errs...)
-}
-
-// constant returns the words that fetchConstants got from a view.
-func (p *Pool) constant(contract common.Address, signature string) []*big.Int {
-	value, _ := p.constants.Load(view{contract, signature})
-	words, _ := value.([]*big.Int)
-	return words
-}
-
-func (p *Pool) decodeTokens() (t tokens, _ error) {
-	first, second := p.constant(p.Address, "token0()"), p.constant(p.Address, "token1()")
+	first, second := c[view{p.Address, "token0()"}], c[view{p.Address, "token1()"}]
 	if len(first) == 0 || len(second) == 0 {
 		return t, notAPool()
 	}
@@ -85,29 +54,55 @@ func (p *Pool) decodeTokens() (t tokens, _ error) {
 		return t, otherTokens(token0, token1)
 	}
 	var baseErr, quoteErr error
-	t.base, baseErr = p.decodeToken(p.Base, p.Pair.Base())
-	t.quote, quoteErr = p.decodeToken(p.Quote, p.Pair.Quote())
+	t.base, baseErr = c.token(p.Base, p.Pair.Base())
+	t.quote, quoteErr = c.token(p.Quote, p.Pair.Quote())
 	if err := cmp.Or(baseErr, quoteErr); err != nil {
 		return t, err
 	}
-	// A symbol is only a hint, so the addresses count as swapped only if they fit better the other way round.
-	if t.countFits(p.Pair.Quote(), p.Pair.Base()) > t.countFits(p.Pair.Base(), p.Pair.Quote()) {
+	// Both tokens may have the same symbol, so they count as swapped only if more of them match the other way round.
+	if t.countMatches(p.Pair.Quote(), p.Pair.Base()) > t.countMatches(p.Pair.Base(), p.Pair.Quote()) {
 		return t, p.swappedTokens(t)
 	}
 	const capacityPosition = 4 // of observationCardinalityNext
-	if slot := p.constant(p.Address, "slot0()"); len(slot) > capacityPosition {
+	if slot := c[view{p.Address, "slot0()"}]; len(slot) > capacityPosition {
 		t.capacity = slot[capacityPosition].Int64()
 	}
 	return t, nil
 }
 
-// decodeToken returns the token at an address, which has the given name in the feeds file.
-func (p *Pool) decodeToken(address common.Address, name string) (token, error) {
-	decimals := p.constant(address, "decimals()")
+// readConstants calls the views whose results aren't known yet. It keeps each result even if another call fails, so
+// that it gets through an RPC's rate limit in a few attempts.
+func (p *Pool) readConstants(call Caller, views ...view) (constants, error) {
+	results, errs := make([]result, len(views)), make([]error, len(views))
+	var calls sync.WaitGroup
+	for i, v := range views {
+		kept, _ := p.constants.Load(v)
+		if r, isKnown := kept.(result); isKnown {
+			results[i] = r
+			continue
+		}
+		calls.Go(func() {
+			results[i], errs[i] = call.do(v.contract, v.signature)
+			if r := results[i]; len(r.words) > 0 || r.reverted { // otherwise the contract may not be deployed yet
+				p.constants.Store(v, r)
+			}
+		})
+	}
+	calls.Wait()
+	c := constants{}
+	for i, v := range views {
+		c[v] = results[i].words
+	}
+	return c, cmp.Or(errs...)
+}
+
+// token returns the token at an address, which has the given name in the feeds file.
+func (c constants) token(address common.Address, name string) (token, error) {
+	decimals := c[view{address, "decimals()"}]
 	if len(decimals) == 0 || decimals[0].Cmp(big.NewInt(math.MaxUint8)) > 0 {
 		return token{}, notAToken(name, "decimals()")
 	}
-	return token{decimals: decimals[0].Int64(), symbol: decodeSymbol(p.constant(address, "symbol()"))}, nil
+	return token{name: name, decimals: decimals[0].Int64(), symbol: decodeSymbol(c[view{address, "symbol()"}])}, nil
 }
 
 // plainSymbol matches the symbols that are safe to print.
@@ -121,15 +116,17 @@ func decodeSymbol(words []*big.Int) string {
 	return plainSymbol.FindString(strings.TrimRight(string(words[len(words)-1].Bytes()), "\x00"))
 }
 
-// fits reports whether a name from the feeds file is part of the token's symbol, as ETH is of WETH.
-func (t token) fits(name string) bool { return strings.Contains(strings.ToUpper(t.symbol), name) }
+// matches reports whether the token's symbol is a name, or that of its wrapped form, as WETH is for ETH.
+func (t token) matches(name string) bool {
+	return strings.EqualFold(t.symbol, name) || strings.EqualFold(t.symbol, "W"+name)
+}
 
-// countFits returns how many of the two tokens fit the given names.
-func (t tokens) countFits(base, quote string) (n int) {
-	if t.base.fits(base) {
+// countMatches returns how many of the two tokens match the given names.
+func (t tokens) countMatches(base, quote string) (n int) {
+	if t.base.matches(base) {
 		n++
 	}
-	if t.quote.fits(quote) {
+	if t.quote.matches(quote) {
 		n++
 	}
 	return n

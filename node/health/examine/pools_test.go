@@ -21,7 +21,8 @@ func TestPoolsDepthAndRisksAreShown(t *testing.T) {
 		{func(*chain) {}, "dex trades ACME/USDC…5030 USDC now", ""},
 		{func(c *chain) { c.Liquidity /= 10 }, "too thin…503 USDC now", ""},
 		{func(c *chain) { c.Capacity = 1 }, "5030 USDC now", "dex keeps only 1 observation,…CardinalityNext…151"},
-		{func(c *chain) { c.Tokens[1].Symbol = "WETH" }, "ACME/WETH", "dex takes a price in WETH for one in USDC"},
+		{func(c *chain) { c.Tokens[1].Symbol = "WETH" }, "ACME/WETH", "dex treats the token WETH as USDC"},
+		{func(c *chain) { c.Tokens[0].Symbol = "OTHER" }, "OTHER/USDC", "dex treats the token OTHER as ACME"},
 		{func(c *chain) { c.Liquidity *= 100 }, "500000 USDC now", "99%…Raise min_depth…250000"},
 	} {
 		pool := pooltest.New()
