@@ -93,6 +93,7 @@ func TestSymbolsSelectTheirOwnValueInAnyPath(t *testing.T) {
 			keys := fmt.Sprintf("url: http://api.test, price: %q, exponent: %q, time: %q, halt_if: %q",
 				path+".p", path+".e", path+".at", path+".h == true")
 			t.Run(symbol+" "+path, func(t *testing.T) {
+				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
 					newSymbolMarket(t, keys, symbol, respondWith(200, body)).expect(t, "ACME-USD", "2")
 				})

@@ -52,7 +52,7 @@ func (c Call) readMarkets(
 	results := make([]rules.Result, len(listings))
 	for i, l := range listings {
 		if found, isComplete := m.find(&l.ticker); isComplete {
-			results[i], ok = found.result(now, limit), true
+			results[i], ok = found.result(now, limit, l.isReversed), true
 		} else if list().has(&l.ticker) {
 			results[i] = rules.Failed(errNoOrders)
 		} else {

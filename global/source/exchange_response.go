@@ -39,8 +39,9 @@ func decodeJSON(text []byte) any {
 	return value
 }
 
-// result returns the midpoint of bid and ask as the price, unless they are stale, crossed or too far apart.
-func (c captures) result(now time.Time, limit time.Duration) rules.Result {
+// result returns the midpoint of bid and ask as the price, unless they are stale, crossed or too far apart. If
+// they are those of the opposite market, it inverts them.
+func (c captures) result(now time.Time, limit time.Duration, isReversed bool) rules.Result {
 	if !c.hasOrders() {
 		return rules.Failed(errNoOrders)
 	}
@@ -53,7 +54,11 @@ func (c captures) result(now time.Time, limit time.Duration) rules.Result {
 			return rules.Failed(newRequestError(CauseMalformed, "stale price from %s", at.UTC()))
 		}
 	}
-	return resultOfBook(bid, ask, bid.Middle(ask))
+	mid := bid.Middle(ask)
+	if isReversed {
+		bid, ask, mid = ask.Inverse(rules.ConvertedDigits), bid.Inverse(rules.ConvertedDigits), mid.Inverse(rules.ConvertedDigits)
+	}
+	return resultOfBook(bid, ask, mid)
 }
 
 // hasOrders reports whether no captured price is null, empty or zero.

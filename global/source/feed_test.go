@@ -443,3 +443,13 @@ func TestContradictionOutlastsOutage(t *testing.T) {
 		}
 	})
 }
+
+// An exchange that doesn't list a pair has no vote, so it may not be there to outvote a reversed source.
+func TestReversedSourceNeverGivesTheReciprocal(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const file = "pairs: {USD-USDC: {sources: [bitstamp, gemini, kraken], rule: median, symbols: {kraken: USDC/USD}}}"
+		b := newBooks("kraken gemini: USDC-USD=0.8; bitstamp: USD-USDC=1.251")
+		newTestMarket(t, withFeeds(t, source.Config{}, file), b.ServeHTTP).expect(t, "USD-USDC", "1.25")
+	})
+}

@@ -62,7 +62,7 @@ type Ref struct {
 	Named string
 	// Base and Quote override the source's symbols for the market, unless they are empty.
 	Base, Quote string
-	// IsReversed is true if they name an exchange's opposite market, whose price is the reciprocal. It is never queried.
+	// IsReversed is true if they name an exchange's opposite market, whose price must be inverted.
 	IsReversed bool
 }
 

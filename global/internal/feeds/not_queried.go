@@ -24,8 +24,6 @@ func (f *File) WhyNotQueried(ref Ref, pair price.Pair, usual []string) error {
 	switch {
 	case ref.Via == pair.Base():
 		return &notQueriedError{reason: fmt.Sprintf("not queried: it would price %s in itself", ref.Via)}
-	case ref.IsReversed:
-		return &notQueriedError{reason: fmt.Sprintf("not queried: %s/%s is the reciprocal of %s", ref.Base, ref.Quote, market)}
 	case custom != nil && custom.Pair != "" && custom.Pair != market:
 		return &notQueriedError{reason: fmt.Sprintf("not queried: it returns only %s", custom.Pair)}
 	case !ref.Allows(market, usual):

@@ -126,7 +126,6 @@ func (p *parser) addEntry(v value) {
 		return n, err
 	}), min(p.Defaults.Minimum, len(feed.Sources)))
 	p.parseSymbols(keys["symbols"], pair, feed.Sources)
-	feed.Minimum = min(feed.Minimum, len(feed.Sources)-len(feed.reversedSources()))
 	if err == nil {
 		p.file.entries[pair] = feed
 		p.file.pairs = append(p.file.pairs, pair)

@@ -66,21 +66,21 @@ type entrySource struct {
 	name string
 }
 
-// checkReversed reports the reversed sources of the feeds that the node uses. It rejects those that would set a price.
-// A feed works without the others, so they get only a warning.
+// checkReversed reports the reversed sources of the feeds that the node uses. Where they set the price, releases up to
+// 79194bf sign the reciprocal, so the file is rejected. Elsewhere those releases work, so it only gets a warning.
 func (p *parser) checkReversed() {
 	pairs := p.Pairs
 	if len(pairs) == 0 { // a devnet then signs every pair in the file
 		pairs = p.file.Pairs()
 	}
 	for _, feed := range p.file.Needed(pairs, p.Defaults) {
-		reversed := feed.reversedSources()
+		reversed := slices.DeleteFunc(slices.Clone(feed.Sources), func(r Ref) bool { return !r.IsReversed })
 		if len(reversed) == 0 {
 			continue
 		}
 		setsPrice := feed.Sources[0].IsReversed
 		if feed.Rule == Median {
-			setsPrice = 2*len(reversed) >= len(feed.Sources)
+			setsPrice = 2*len(reversed) > len(feed.Sources)
 		}
 		for _, ref := range reversed {
 			at, market := p.symbolAt[entrySource{feed.Pair, ref.Name}], ref.Market(feed.Pair)
@@ -90,20 +90,22 @@ func (p *parser) checkReversed() {
 			if setsPrice {
 				p.failf(at, "%s: %s", mistake, fix)
 			} else {
-				p.warnf(at, "%s, so the source is ignored: %s", mistake, fix)
+				p.warnf(at, "%s, so this node inverts its price, but older nodes don't: %s", mistake, fix)
 			}
 		}
 	}
 }
 
+// isReversed reports whether an exchange's symbols have a currency on the wrong side, and none on the right side. One is
+// enough, because the exchange may have a name of its own for the other.
 func (p *parser) isReversed(ref Ref, pair price.Pair) bool {
+	if !p.isExchange(ref.Name) || ref.Quote == "" {
+		return false
+	}
 	means := func(symbol, currency string) bool {
 		return strings.EqualFold(symbol, currency) || strings.EqualFold(symbol, p.Spellings[ref.Name][currency])
 	}
+	hasEither := func(base, quote string) bool { return means(ref.Base, base) || means(ref.Quote, quote) }
 	market := ref.Market(pair)
-	return p.isExchange(ref.Name) && ref.Quote != "" && means(ref.Base, market.Quote()) && means(ref.Quote, market.Base())
-}
-
-func (f Feed) reversedSources() []Ref {
-	return slices.DeleteFunc(slices.Clone(f.Sources), func(r Ref) bool { return !r.IsReversed })
+	return hasEither(market.Quote(), market.Base()) && !hasEither(market.Base(), market.Quote())
 }

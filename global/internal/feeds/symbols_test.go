@@ -2,7 +2,6 @@ package feeds_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -44,12 +43,12 @@ func TestOnlyCustomSourcesTakeProviderSpellings(t *testing.T) {
 }
 
 // parseReversed parses entries for a node that signs one pair, and also returns the warnings.
-func parseReversed(pair price.Pair, entries string) (_ *feeds.File, problems, warnings []feeds.Problem) {
+func parseReversed(pair price.Pair, entries string) (problems, warnings []feeds.Problem) {
 	s := settings(3)
 	s.Pairs = []price.Pair{pair}
 	s.Spellings = map[string]map[string]string{"kraken": {"BTC": "XBT"}}
 	file, problems := feeds.Parse(symbolAPI+"pairs: {"+entries+"}", s)
-	return file, problems, file.Warnings()
+	return problems, file.Warnings()
 }
 
 func TestReversedSymbolsThatSetThePriceAreRejected(t *testing.T) {
@@ -60,36 +59,32 @@ func TestReversedSymbolsThatSetThePriceAreRejected(t *testing.T) {
 	}{
 		{"USDT-USDC", "USDT-USDC: {sources: [kraken], symbols: {kraken: USDC/USDT}}", "kraken…invert: true…price USDC-USDT"},
 		{"USD-ETH", "USD-ETH: {sources: [gemini, kraken, bitstamp], symbols: {Gemini: eth/Usd}}", "price ETH-USD"},
-		{"USD-ETH", "USD-ETH: {sources: [api, kraken], rule: median, symbols: {kraken: ETH/USD}}", "price ETH-USD"},
+		{"USD-ETH", "USD-ETH: {sources: [kraken], rule: median, symbols: {kraken: ETH/USD}}", "price ETH-USD"},
 		{"USD-BTC", "USD-BTC: {sources: [kraken], symbols: {kraken: xbt/USD}}", "price BTC-USD"},
 		{"BTC-ETH", "BTC-ETH: {sources: [kraken], symbols: {kraken: ETH/XBT}}", "price ETH-BTC"},
+		{"USD-LIT", "USD-LIT: {sources: [kraken], symbols: {kraken: LIGHTER/USD}}", "price LIT-USD"},
 		{"TRY-USD", "TRY-USD: {sources: [binance:USDT], symbols: {binance: USDT/TRY}}", "of TRY-USDT…price USDT-TRY"},
 		{"TRY-USDT", "TRY-USDT: {symbols: {binance: USDT/TRY}}", "price USDT-TRY"},
 		// As a leg, the entry has only its direct source.
 		{"ETH-USD", "USD-USDT: {sources: [gemini:EUR, api:EUR, kraken], symbols: {kraken: USDT/USD}}", "price USDT-USD"},
 	} {
-		_, problems, _ := parseReversed(c.pair, c.entries)
+		problems, _ := parseReversed(c.pair, c.entries)
 		if len(problems) != 1 || problems[0].Line != 2 || !message.Mentions(fmt.Sprint(problems), ".symbols.…reciprocal…"+c.want) {
 			t.Errorf("%s: got the problems %v, want one on line 2 that mentions %s", c.entries, problems, c.want)
 		}
 	}
 }
 
-// Such a file signs the right price, unless the other exchanges don't list the pair and so lose their votes.
-func TestOutvotedReversedSourceIsIgnoredWithAWarning(t *testing.T) {
+func TestOutvotedReversedSourceGetsAWarning(t *testing.T) {
 	t.Parallel()
-	for entry, want := range map[string]string{
-		"sources: [kraken, gemini, bitstamp], rule: median": "[gemini bitstamp] 2",
-		"sources: [gemini, kraken], rule: first":            "[gemini] 1",
+	for _, entry := range []string{
+		"sources: [kraken, gemini, bitstamp], rule: median",
+		"sources: [kraken, gemini], rule: median",
+		"sources: [gemini, kraken], rule: first",
 	} {
-		file, problems, warnings := parseReversed("USD-ETH", "USD-ETH: {"+entry+", symbols: {kraken: ETH/USD}}")
-		if problems != nil || len(warnings) != 1 || !message.Mentions(warnings[0].Text, "reciprocal…ignore…invert: true") {
-			t.Fatalf("%s: got the problems %v and the warnings %v, want only a warning", entry, problems, warnings)
-		}
-		feed := file.Feed("USD-ETH", feeds.Feed{})
-		queried := slices.DeleteFunc(feed.Sources, func(r feeds.Ref) bool { return file.WhyNotQueried(r, feed.Pair, nil) != nil })
-		if fmt.Sprint(queried, feed.Minimum) != want {
-			t.Errorf("%s: got the sources %v and the minimum %d, want %s", entry, queried, feed.Minimum, want)
+		problems, warnings := parseReversed("USD-ETH", "USD-ETH: {"+entry+", symbols: {kraken: ETH/USD}}")
+		if problems != nil || len(warnings) != 1 || !message.Mentions(warnings[0].Text, "reciprocal…invert: true") {
+			t.Errorf("%s: got the problems %v and the warnings %v, want only a warning", entry, problems, warnings)
 		}
 	}
 }
@@ -109,10 +104,10 @@ func TestHarmlessSymbolsAreNotTakenForReversed(t *testing.T) {
 		"BTC-USD: {sources: [api], symbols: {api: USD/BTC}}",
 		"BTC-USD: {sources: [kraken], symbols: {kraken: XBT/USD}}",
 		"BTC-USD: {sources: [kraken], symbols: {kraken: USD}}",
-		"BTC-USD: {sources: [gemini], symbols: {gemini: USD/XBT}}",
+		"BTC-USD: {sources: [gemini], symbols: {gemini: WBTC/USDT}}",
 		"USD-ETH: {sources: [kraken], symbols: {kraken: ETH/USD}}", // unused
 	} {
-		if _, problems, warnings := parseReversed("BTC-USD", entries); problems != nil || warnings != nil {
+		if problems, warnings := parseReversed("BTC-USD", entries); problems != nil || warnings != nil {
 			t.Errorf("%s: got the problems %v and the warnings %v, want none", entries, problems, warnings)
 		}
 	}
