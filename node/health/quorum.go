@@ -373,7 +373,8 @@ func checkSources(s *Snapshot) result {
 		if pairs := Named(sourcing.DelistedOf(source).Pairs, ", "); pairs != "" {
 			report(source.Source, "no longer lists "+pairs, "A delisted pair has one source fewer than configured.")
 			remedies = append(remedies, fmt.Sprintf("The delisting doesn't affect %s's other pairs. "+
-				"List the remaining sources for %s in GP_FEEDS, and add another if few are left.", source.Source, pairs))
+				"In GP_FEEDS, give each delisted pair an entry with its remaining sources, and add another if few are left.",
+				source.Source))
 		}
 	}
 	for _, source := range s.Sources {

@@ -75,6 +75,17 @@ func TestDelistingIsNotAFaultOfTheSource(t *testing.T) {
 	}
 }
 
+func TestSourceThatAlternatesBetweenUnlistedAndWrongIsReported(t *testing.T) {
+	t.Parallel()
+	f := fetcher{History: newNetwork(t, btc, eth).history()}
+	for _, own := range []string{"", "3300", "u", "3300", "u", "3300"} {
+		f.repeat(1, func() []price.Quote { return []price.Quote{f.moving(t, btc, own), f.moving(t, eth, "")} })
+	}
+	if got := f.check(); !message.Mentions(got.Detail, "source0…outlier for 5 rounds") {
+		t.Errorf("got %+v, want source0 as an outlier for 5 rounds", got)
+	}
+}
+
 func TestClosedMarketDoesNotHideASourceThatIsDown(t *testing.T) {
 	t.Parallel()
 	f := fetcher{History: newNetwork(t, btc, eth).history()}

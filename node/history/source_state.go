@@ -47,7 +47,7 @@ type pairResult struct {
 	distance int64 // deviation from the other sources' median, in ppm
 
 	everPriced  bool // the source has returned a price for this pair at least once
-	badRounds   int  // consecutive fetches with an outlier or a failure
+	badRounds   int  // consecutive fetches with an outlier or no price
 	unlisted    int  // fetches that found the pair unlisted, since its last price
 	aloneRounds int  // consecutive fetches in which only this one of several sources had a price
 	last        lastPrice
@@ -74,14 +74,14 @@ func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.R
 		s.Unconfirmed = s.describeUnconfirmed()
 		listsNone := len(t.fetched.pairs) >= len(policy.Pairs) && !slices.ContainsFunc(s.results, mayBeListed)
 		s.countEmptyRound(round, listsNone)
-		s.delistings = delistings{}
-		if !listsNone { // otherwise the source itself is of no use
-			s.delistings = sourcing.Hold(s.findDelisted())
-		}
 		s.Distance = 0
 		s.Rounds = s.emptyRounds
 		if s.emptyRounds == 0 {
 			s.findProblem(round, policy.MaxDeviation)
+		}
+		s.delistings = delistings{}
+		if !listsNone { // otherwise the source itself is of no use
+			s.delistings = sourcing.Hold(s.findDelisted())
 		}
 	}
 }
@@ -144,15 +144,12 @@ func mayBeListed(a pairResult) bool { return !a.isUnlisted() }
 // persistentRounds is how many fetches make a problem persistent, as in the sources check.
 const persistentRounds = 3
 
-// findDelisted finds the pairs that the source used to price, and no longer lists.
+// isDelisted reports whether the source used to price the pair, and no longer lists it.
+func (a *pairResult) isDelisted() bool { return a.everPriced && a.unlisted >= persistentRounds }
+
 func (s *sourceTracker) findDelisted() (d sourcing.Delisted) {
-	for _, a := range s.results {
-		if a.everPriced {
-			d.Rounds = max(d.Rounds, a.unlisted)
-		}
-	}
-	for _, a := range matching(s.results, func(a *pairResult) bool { return a.everPriced && a.unlisted >= persistentRounds }) {
-		d.Pairs = append(d.Pairs, a.pair)
+	for _, a := range matching(s.results, (*pairResult).isDelisted) {
+		d.Pairs, d.Rounds = append(d.Pairs, a.pair), max(d.Rounds, a.badRounds)
 	}
 	return d
 }
@@ -239,7 +236,7 @@ func (s *sourceTracker) findProblem(round consensus.Round, maxDeviation uint64) 
 			a.countRound(maxDeviation)
 		}
 		s.Distance = max(s.Distance, a.distance)
-		if a.badRounds > s.Rounds {
+		if a.badRounds > s.Rounds && !a.isDelisted() {
 			s.Rounds = a.badRounds
 			worst = a
 		}
@@ -251,7 +248,7 @@ func (s *sourceTracker) findProblem(round consensus.Round, maxDeviation uint64) 
 	for _, missing := range []bool{false, true} { // a wrong price matters more than a missing one
 		others := matching(s.results, func(a *pairResult) bool {
 			isWorst := sourcing.PairOf(a.pair) == sourcing.PairOf(worst.pair) && a.missing == worst.missing
-			return a.isJudged() && a.badRounds >= persistentRounds && a.missing == missing && !isWorst
+			return a.isJudged() && !a.isDelisted() && a.badRounds >= persistentRounds && a.missing == missing && !isWorst
 		})
 		slices.SortStableFunc(others, func(a, b *pairResult) int { return cmp.Compare(a.badRounds, b.badRounds) }) // newest first
 		problems = append(problems, others...)
@@ -278,7 +275,7 @@ func describe(results []*pairResult, description func(*pairResult) string) strin
 func (a *pairResult) isJudged() bool { return a.everPriced && !a.skipped }
 
 func (a *pairResult) countRound(maxDeviation uint64) {
-	if a.missing && !a.halted && !a.isUnlisted() || a.distance > int64(maxDeviation) {
+	if a.missing && !a.halted || a.distance > int64(maxDeviation) {
 		a.badRounds++
 	} else {
 		a.badRounds = 0

@@ -13,8 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
-	"github.com/gossip-price/gossip-price/node/internal/writer"
 	"github.com/gossip-price/gossip-price/node/internal/sourcing"
+	"github.com/gossip-price/gossip-price/node/internal/writer"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 

@@ -4,8 +4,8 @@ import "github.com/gossip-price/gossip-price/global/price"
 
 // Delisted describes the pairs that a source used to price, and no longer lists.
 type Delisted struct {
-	Pairs  []price.Pair // those that have been missing for several rounds
-	Rounds int          // since the first pair went missing
+	Pairs  []price.Pair
+	Rounds int // the longest time without a good price for one of them
 }
 
 // Delistings holds a Delisted. It exports neither fields nor methods, so a released struct can embed it without adding
@@ -14,7 +14,7 @@ type Delistings struct{ held *Delisted } // a pointer keeps that struct comparab
 
 // Hold returns the Delistings for d.
 func Hold(d Delisted) Delistings {
-	if d.Rounds == 0 {
+	if len(d.Pairs) == 0 {
 		return Delistings{}
 	}
 	return Delistings{&d}
