@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -42,7 +43,11 @@ func loadEnvironment(ctx context.Context, cfg config.Config, parts Parts) (envir
 		policy.Dated = policy.Members().WithNames(names)
 	}
 	for _, warning := range cfg.Warnings() {
-		parts.Log.Warn("setting ignored or unsafe", "detail", warning)
+		if isInFeedsFile := strings.HasPrefix(warning, cfg.FeedsFile+":"); isInFeedsFile {
+			parts.Log.Warn("unsafe source", "detail", warning)
+		} else {
+			parts.Log.Warn("setting ignored", "detail", warning)
+		}
 	}
 	var rosterFile *roster.File
 	if cfg.SignersFile != "" {

@@ -49,7 +49,7 @@ func TestIgnoredSettingIsReported(t *testing.T) {
 		if err := node.Serve(stopped, cfg, parts, "test"); err != nil {
 			t.Errorf("Serve = %v, want nil", err)
 		}
-		if strings.Count(log.String(), `level=WARN msg="setting ignored or unsafe" detail="`+warning) != 1 {
+		if strings.Count(log.String(), `level=WARN msg="setting ignored" detail="`+warning) != 1 {
 			t.Errorf("bootstrap = %t: want one warning with %q, got the log:\n%s", cfg.Bootstrap, warning, &log)
 		}
 	}
