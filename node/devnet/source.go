@@ -50,6 +50,8 @@ func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, synthetic bo
 	fmt.Fprintln(d.Out, notice)
 	if recorded := d.recordedPair(); !slices.Equal(d.markets(), []price.Pair{recorded}) {
 		fmt.Fprintf(d.Out, "Only %s is recorded. Prices for other pairs are synthetic.\n", recorded)
+	} else if !slices.Contains(d.pairs, recorded) { // a leg, which the user may not have had in mind
+		fmt.Fprintf(d.Out, "They are used as the prices of %s.\n", recorded)
 	}
 	if d.Feeds != "" {
 		fmt.Fprintln(d.Out, "This applies only to exchanges. Custom sources use their own URLs.")

@@ -72,6 +72,7 @@ func Parse(text string, s Settings) (*File, []Problem) {
 	}
 	p.checkUse()
 	p.checkReversed()
+	p.warnOfUnusedPools()
 	if len(p.problems) > 0 {
 		slices.SortStableFunc(p.problems, func(a, b Problem) int { return a.Line - b.Line })
 		return nil, p.problems

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -73,4 +74,22 @@ func parseWindow(text string) (time.Duration, error) {
 		return 0, errors.New("want a duration from 5m to 24h, such as 30m")
 	}
 	return window.Truncate(time.Second), nil
+}
+
+// warnOfUnusedPools catches a missing entry under pairs. The exchanges would then price the token, or another coin
+// with its symbol.
+func (p *parser) warnOfUnusedPools() {
+	pairs := slices.Concat(p.Pairs, p.file.Pairs())
+	used := map[string]bool{}
+	for _, feed := range p.file.Needed(pairs, p.Defaults) {
+		for _, ref := range feed.Sources {
+			used[ref.Name] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.file.sources)) {
+		if s := p.file.sources[name]; s.Pool != nil && !used[name] {
+			p.warnf(p.sourceAt[name], "no pair uses this pool: under pairs, add a line such as '%s-USD: {sources: [%s:%s]}'",
+				s.Pair.Base(), name, s.Pair.Quote())
+		}
+	}
 }

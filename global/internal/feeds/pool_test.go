@@ -62,3 +62,14 @@ func TestPoolMistakesNameTheFix(t *testing.T) {
 		}
 	}
 }
+
+func TestUnusedPoolGetsAWarning(t *testing.T) {
+	t.Parallel()
+	sources, _, _ := strings.Cut(poolFile, "pairs:")
+	for text, want := range map[string]string{poolFile: "[]", sources: "ACME-USD: {sources: [dex:ETH]}"} {
+		file, problems := feeds.Parse(text, settings(0))
+		if got := fmt.Sprint(file.Warnings()); problems != nil || !strings.Contains(got, want) {
+			t.Errorf("got the problems %v and the warnings %s, want the warnings %s", problems, got, want)
+		}
+	}
+}

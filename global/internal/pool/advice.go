@@ -48,6 +48,14 @@ func (p *Pool) swappedTokens(t tokens) *RefusalError {
 	}
 }
 
+func otherQuote(quote token) *RefusalError {
+	return &RefusalError{
+		fmt.Sprintf("the pool's prices are in %s, not in %s", quote.symbol, quote.name),
+		fmt.Sprintf("Replace %s in the source's pair, in its tokens, and after its name under pairs. "+
+			"Use the name that exchanges use, such as ETH for WETH.", quote.name),
+	}
+}
+
 func (p *Pool) tooNew(s *state) *RefusalError {
 	if s.capacity == 0 {
 		return &RefusalError{
@@ -71,7 +79,8 @@ func (p *Pool) capacityFor(blockTime time.Duration) int64 {
 
 func (p *Pool) howToKeepMore() string {
 	return fmt.Sprintf("From any account, call the pool's increaseObservationCardinalityNext(uint16) with %d if the "+
-		"chain has 12-second blocks, or %d for 2-second blocks.", p.capacityFor(ethereumBlockTime), p.capacityFor(2*time.Second))
+		"chain has 12-second blocks, or %d for 2-second blocks. To fit in a block, raise it by at most 500 per call.",
+		p.capacityFor(ethereumBlockTime), p.capacityFor(2*time.Second))
 }
 
 func abandoned() *RefusalError {
@@ -157,5 +166,10 @@ func (p *Pool) Review() (summary string, warnings []Warning) {
 				formatDigits(product(s.mean.depth, parseFloat("0.5")), 2)),
 		})
 	}
-	return fmt.Sprintf("trades %s, and %s", s.symbols(), p.describeDepth(s)), warnings
+	summary = fmt.Sprintf("trades %s, and %s", s.symbols(), p.describeDepth(s))
+	if s.capacity > 1 {
+		pace := (p.Window / time.Duration(s.capacity-1)).Round(100 * time.Millisecond)
+		summary += fmt.Sprintf("\n  It keeps %d observations, enough for a trade every %s.", s.capacity, pace)
+	}
+	return summary, warnings
 }

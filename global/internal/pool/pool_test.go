@@ -74,6 +74,7 @@ func TestReadSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"trades 0x…not the addresses in tokens":                  func(c *chain) { c.Tokens[0].Address = common.Address{1} },
 		"token USDC has no valid decimals":                       func(c *chain) { c.Tokens[1].Decimals = 256 },
 		"swapped…ACME-USDC is USDC/?":                            func(c *chain) { c.Tokens[0].Symbol, c.Tokens[1].Symbol = "USDC", "" },
+		"prices are in WETH, not in USDC":                        func(c *chain) { c.Tokens[1].Symbol = "WETH" },
 		"observe…invalid":                                        func(c *chain) { c.Tick = 1e9 },
 	} {
 		c := pooltest.New()

@@ -63,6 +63,9 @@ func (p *Pool) readTokens(call Caller) (t tokens, _ error) {
 	if t.countMatches(p.Pair.Quote(), p.Pair.Base()) > t.countMatches(p.Pair.Base(), p.Pair.Quote()) {
 		return t, p.swappedTokens(t)
 	}
+	if actual, named := currencyIn(t.quote.symbol), currencyIn(t.quote.name); actual != named && actual != "" && named != "" {
+		return t, otherQuote(t.quote)
+	}
 	const capacityPosition = 4 // of observationCardinalityNext
 	if slot := c[view{p.Address, "slot0()"}]; len(slot) > capacityPosition {
 		t.capacity = slot[capacityPosition].Int64()
@@ -130,4 +133,14 @@ func (t tokens) countMatches(base, quote string) (n int) {
 		n++
 	}
 	return n
+}
+
+// currencyIn returns the major currency that a symbol stands for, such as USD for USDC.e, or "".
+func currencyIn(symbol string) string {
+	for _, currency := range []string{"USD", "EUR", "ETH", "BTC"} {
+		if strings.Contains(strings.ToUpper(symbol), currency) {
+			return currency
+		}
+	}
+	return ""
 }

@@ -19,9 +19,10 @@ func TestPoolsDepthAndRisksAreShown(t *testing.T) {
 		price, sourceWarning string
 	}{
 		{func(*chain) {}, "dex trades ACME/USDC…5030 USDC now", ""},
+		{func(*chain) {}, "200 observations…every 9s", ""},
 		{func(c *chain) { c.Liquidity /= 10 }, "too thin…503 USDC now", ""},
 		{func(c *chain) { c.Capacity = 1 }, "5030 USDC now", "dex keeps only 1 observation,…CardinalityNext…151"},
-		{func(c *chain) { c.Tokens[1].Symbol = "WETH" }, "ACME/WETH", "dex treats the token WETH as USDC"},
+		{func(c *chain) { c.Tokens[1].Symbol = "USDT" }, "ACME/USDT", "dex treats the token USDT as USDC"},
 		{func(c *chain) { c.Tokens[0].Symbol = "OTHER" }, "OTHER/USDC", "dex treats the token OTHER as ACME"},
 		{func(c *chain) { c.Liquidity *= 100 }, "500000 USDC now", "99%…Raise min_depth…250000"},
 	} {
@@ -45,5 +46,21 @@ func TestPoolsDepthAndRisksAreShown(t *testing.T) {
 		if (got.State == health.Warning) != (c.sourceWarning != "") || !message.Mentions(got.Detail+got.Remedy, c.sourceWarning) {
 			t.Errorf("got the sources check %+v, want the warning %q", got, c.sourceWarning)
 		}
+	}
+}
+
+func TestPoolWithoutAPriceIsReportedBesideOtherSources(t *testing.T) {
+	t.Parallel()
+	pool := pooltest.New()
+	pool.Age = 0
+	got := sourcesCheck(t, `
+sources:
+  dex: {rpc: '`+serve(t, pool)+`', min_depth: 2500, `+pooltest.Keys()+`}
+  first: {url: API, pair: ACME-USDC, price: $.rate}
+  second: {url: API, pair: ACME-USDC, price: $.rate}
+pairs:
+  ACME-USDC: {sources: [dex, first, second], rule: median}`, "ACME-USDC")
+	if !message.Mentions(got.Detail+got.Remedy, "dex has no price for ACME-USDC…too new…CardinalityNext") {
+		t.Errorf("got %+v, want a warning about the pool, with its remedy", got)
 	}
 }

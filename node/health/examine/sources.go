@@ -62,7 +62,7 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	check.Detail += ofCulprit + ofOthers
 	snapshot.Sources = soleSources(quotes)
 	snapshot.Thin = matching(quotes, func(q price.Quote) bool { return q.Thin })
-	warnings := slices.Concat(poolWarnings, e.adviseBounds(quotes))
+	warnings := slices.Concat(e.warnOfSilentPools(quotes), poolWarnings, e.adviseBounds(quotes))
 	if few := health.Judge("sources", snapshot); few.State != health.OK {
 		warnings = slices.Insert(warnings, 0, few)
 	}
@@ -80,25 +80,6 @@ func mergeWarnings(warnings []health.Check) []health.Check {
 		merged.Remedy += "\n" + other.Remedy
 	}
 	return []health.Check{merged}
-}
-
-// reviewPools returns a line with the depth of each pool that has given a price, and warnings about their settings.
-func (e *examination) reviewPools() (depths string, warnings []health.Check) {
-	for _, name := range e.cfg.Feeds.Names(e.cfg.Sources) {
-		custom := e.cfg.Feeds.Source(name)
-		if custom == nil || custom.Pool == nil {
-			continue
-		}
-		summary, risks := custom.Pool.Review()
-		if summary != "" {
-			depths += fmt.Sprintf("\n%s %s", name, summary)
-		}
-		for _, risk := range risks {
-			warnings = append(warnings, withAdvice(warned("sources", "%s %s", name, risk.Problem),
-				"The pool gives a price now, but that price could stop or be wrong.", risk.Remedy)...)
-		}
-	}
-	return depths, warnings
 }
 
 // matching returns the pairs and legs with a finding. It omits a leg whose pair has the same finding.
