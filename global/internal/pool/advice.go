@@ -20,7 +20,7 @@ func (r *RefusalError) Error() string { return r.reason }
 func (r *RefusalError) Remedy() string { return r.remedy }
 
 const supportedPools = "Set pool to the address of a Uniswap v3 pool, or of one with the same observe function. " +
-	"Uniswap v2 and v4 pools have none."
+	"Uniswap v2 and v4 pools aren't supported."
 
 func notAPool() *RefusalError {
 	return &RefusalError{"there is no pool at this address on this chain", supportedPools}
@@ -43,16 +43,16 @@ func invalidResult(function string) *RefusalError {
 
 func (p *Pool) swappedTokens(t tokens) *RefusalError {
 	return &RefusalError{
-		fmt.Sprintf("the addresses in tokens are swapped: on the chain, %s is %s", p.Pair, t.symbols()),
-		"Swap the two addresses in the source's tokens. Otherwise the price would be the reciprocal.",
+		fmt.Sprintf("the addresses in tokens seem to be swapped: on the chain, %s is %s", p.Pair, t.symbols()),
+		"Look up both addresses, because swapped ones would give the reciprocal. If they are right, rename the tokens.",
 	}
 }
 
 func otherQuote(quote token) *RefusalError {
 	return &RefusalError{
 		fmt.Sprintf("the pool's prices are in %s, not in %s", quote.symbol, quote.name),
-		fmt.Sprintf("Replace %s in the source's pair, in its tokens, and after its name under pairs. "+
-			"Use the name that exchanges use, such as ETH for WETH.", quote.name),
+		fmt.Sprintf("Check that the addresses in tokens aren't swapped. Otherwise replace %s with the pool's quote token "+
+			"in pair, in tokens and in SOURCE:%[1]s. Use the exchanges' name for it, such as ETH for WETH.", quote.name),
 	}
 }
 
@@ -65,7 +65,7 @@ func (p *Pool) tooNew(s *state) *RefusalError {
 	}
 	return &RefusalError{
 		fmt.Sprintf("the pool is too new, or keeps too few observations for a %s average", p.window()),
-		fmt.Sprintf("%s If that is done, wait up to %s.", p.howToKeepMore(), p.window()),
+		fmt.Sprintf("%s If you already have, wait up to %s.", p.howToKeepMore(), p.window()),
 	}
 }
 
@@ -79,7 +79,7 @@ func (p *Pool) capacityFor(blockTime time.Duration) int64 {
 
 func (p *Pool) howToKeepMore() string {
 	return fmt.Sprintf("From any account, call the pool's increaseObservationCardinalityNext(uint16) with %d if the "+
-		"chain has 12-second blocks, or %d for 2-second blocks. To fit in a block, raise it by at most 500 per call.",
+		"chain has 12-second blocks, or %d for 2-second blocks. Add at most 500 per transaction, so that it fits in a block.",
 		p.capacityFor(ethereumBlockTime), p.capacityFor(2*time.Second))
 }
 

@@ -31,8 +31,8 @@ type Pool struct {
 	// MinDepth is how much of the quote token sellers must get before the price falls by 2%.
 	MinDepth price.Price
 
-	constants sync.Map // the result of each view in tokens.go
-	latest    atomic.Pointer[state]
+	known  sync.Map // the result of each view in tokens.go
+	latest atomic.Pointer[state]
 }
 
 // state is the result of reading a pool whose tokens are the right ones.

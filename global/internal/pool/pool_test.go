@@ -75,6 +75,8 @@ func TestReadSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"token USDC has no valid decimals":                       func(c *chain) { c.Tokens[1].Decimals = 256 },
 		"swapped…ACME-USDC is USDC/?":                            func(c *chain) { c.Tokens[0].Symbol, c.Tokens[1].Symbol = "USDC", "" },
 		"prices are in WETH, not in USDC":                        func(c *chain) { c.Tokens[1].Symbol = "WETH" },
+		"prices are in DAI, not in USDC":                         func(c *chain) { c.Tokens[1].Symbol = "DAI" },
+		"prices are in EUR?, not in USDC":                        func(c *chain) { c.Tokens[1].Symbol = "EUR₮" },
 		"observe…invalid":                                        func(c *chain) { c.Tick = 1e9 },
 	} {
 		c := pooltest.New()
@@ -108,7 +110,9 @@ func TestSwappedTokensAreRecognizedByEitherSymbol(t *testing.T) {
 	}{
 		{"WSTETH-ETH", "wstETH", "WETH"},
 		{"LIDO-ETH", "wstETH", "WETH"},
-		{"SUSDE-USD", "sUSDe", "DAI"},
+		{"SUSDE-DAI", "sUSDe", "DAI"},
+		{"ACME-USDC", "ACMEv2", "USDC.e"},
+		{"ACME-USDT", "ACME.e", "USD₮0"},
 		{"USDCE-USDC", "USDC.e", "USDC"},
 		{"ETHPLUS-ETH", "ETH+", "WETH"},
 	} {
@@ -119,7 +123,7 @@ func TestSwappedTokensAreRecognizedByEitherSymbol(t *testing.T) {
 		if _, err := right.Read(callerOf(chain)); err != nil {
 			t.Errorf("%v: got the error %v, want a price", c, err)
 		}
-		if got, err := swapped.Read(callerOf(chain)); !message.Mentions(fmt.Sprint(err), "swapped") {
+		if got, err := swapped.Read(callerOf(chain)); !errors.As(err, new(*pool.RefusalError)) {
 			t.Errorf("%v swapped: got the price %s and the error %v, want a refusal", c, got, err)
 		}
 	}
@@ -127,7 +131,7 @@ func TestSwappedTokensAreRecognizedByEitherSymbol(t *testing.T) {
 
 func TestSimilarSymbolsAreNotTakenForSwapped(t *testing.T) {
 	t.Parallel()
-	for pair, symbols := range map[price.Pair][2]string{"USDPLUS-USD": {"USD+", "DAI"}, "USDCE-USDC": {"USDC", "USDC"}} {
+	for pair, symbols := range map[price.Pair][2]string{"USDPLUS-USD": {"USD+", "USDC"}, "USDCE-USDC": {"USDC", "USDC"}} {
 		chain := pooltest.New()
 		chain.Tokens[0].Symbol, chain.Tokens[1].Symbol = symbols[0], symbols[1]
 		p := define(chain, "1")
@@ -155,6 +159,18 @@ func TestEmptyOrTruncatedResultsAreNotKept(t *testing.T) {
 		if got, err := p.Read(callerOf(chain)); got.String() != "2.00003632" {
 			t.Errorf("after %d bytes of decimals: got the price %s and the error %v, want 2.00003632", length, got, err)
 		}
+	}
+}
+
+func TestRevertOfARequiredCallIsNotKept(t *testing.T) {
+	t.Parallel()
+	chain := pooltest.New()
+	p := define(chain, "2500")
+	if got, err := p.Read(func(common.Address, []byte) ([]byte, error) { return nil, pool.ErrReverted }); err == nil {
+		t.Errorf("got the price %s, want an error", got)
+	}
+	if _, err := p.Read(callerOf(chain)); err != nil {
+		t.Errorf("after the RPC has recovered: got the error %v, want a price", err)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/big"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -22,7 +23,7 @@ type tokens struct {
 
 type token struct {
 	name     string // in the feeds file
-	symbol   string // on the chain; empty if the token has none, or an unusual one
+	symbol   string // on the chain; empty if the token has none
 	decimals int64
 }
 
@@ -31,6 +32,8 @@ type view struct {
 	contract  common.Address
 	signature string
 }
+
+func (v view) isOptional() bool { return v.signature == "symbol()" || v.signature == "slot0()" }
 
 // constants holds the words that some views have returned.
 type constants map[view][]*big.Int
@@ -63,7 +66,7 @@ func (p *Pool) readTokens(call Caller) (t tokens, _ error) {
 	if t.countMatches(p.Pair.Quote(), p.Pair.Base()) > t.countMatches(p.Pair.Base(), p.Pair.Quote()) {
 		return t, p.swappedTokens(t)
 	}
-	if actual, named := currencyIn(t.quote.symbol), currencyIn(t.quote.name); actual != named && actual != "" && named != "" {
+	if t.quote.isOtherCurrency() {
 		return t, otherQuote(t.quote)
 	}
 	const capacityPosition = 4 // of observationCardinalityNext
@@ -79,15 +82,16 @@ func (p *Pool) readConstants(call Caller, views ...view) (constants, error) {
 	results, errs := make([]result, len(views)), make([]error, len(views))
 	var calls sync.WaitGroup
 	for i, v := range views {
-		kept, _ := p.constants.Load(v)
+		kept, _ := p.known.Load(v)
 		if r, isKnown := kept.(result); isKnown {
 			results[i] = r
 			continue
 		}
 		calls.Go(func() {
 			results[i], errs[i] = call.do(v.contract, v.signature)
-			if r := results[i]; len(r.words) > 0 || r.reverted { // otherwise the contract may not be deployed yet
-				p.constants.Store(v, r)
+			// Any other result may be a fault of the RPC, or from before the contract was deployed.
+			if r := results[i]; len(r.words) > 0 || r.reverted && v.isOptional() {
+				p.known.Store(v, r)
 			}
 		})
 	}
@@ -108,15 +112,15 @@ func (c constants) token(address common.Address, name string) (token, error) {
 	return token{name: name, decimals: decimals[0].Int64(), symbol: decodeSymbol(c[view{address, "symbol()"}])}, nil
 }
 
-// plainSymbol matches the symbols that are safe to print.
-var plainSymbol = regexp.MustCompile(`^[\w.+-]{1,11}$`)
+// unprintable matches what may be unsafe to print in a symbol.
+var unprintable = regexp.MustCompile(`[^\w.+-]`)
 
 // decodeSymbol decodes a short string, or the bytes32 that some old tokens return. In both, the last word is the text.
 func decodeSymbol(words []*big.Int) string {
 	if len(words) == 0 {
 		return ""
 	}
-	return plainSymbol.FindString(strings.TrimRight(string(words[len(words)-1].Bytes()), "\x00"))
+	return unprintable.ReplaceAllString(strings.TrimRight(string(words[len(words)-1].Bytes()), "\x00"), "?")
 }
 
 // matches reports whether the token's symbol is a name, or that of its wrapped form, as WETH is for ETH.
@@ -135,12 +139,9 @@ func (t tokens) countMatches(base, quote string) (n int) {
 	return n
 }
 
-// currencyIn returns the major currency that a symbol stands for, such as USD for USDC.e, or "".
-func currencyIn(symbol string) string {
-	for _, currency := range []string{"USD", "EUR", "ETH", "BTC"} {
-		if strings.Contains(strings.ToUpper(symbol), currency) {
-			return currency
-		}
-	}
-	return ""
+// isOtherCurrency reports whether the token is named after a major currency that its symbol doesn't mention.
+func (t token) isOtherCurrency() bool {
+	return t.symbol != "" && slices.ContainsFunc([]string{"USD", "EUR", "ETH", "BTC"}, func(currency string) bool {
+		return strings.Contains(t.name, currency) && !strings.Contains(strings.ToUpper(t.symbol), currency)
+	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/sourcing"
 )
 
 // reviewPools returns a line with the depth of each pool that has given a price, and warnings about their settings.
@@ -36,10 +37,13 @@ type remediable interface {
 // warnOfSilentPools warns about the pools without a price whose pairs have one from other sources. For the other
 // pools, the price check fails.
 func (e *examination) warnOfSilentPools(quotes []price.Quote) (warnings []health.Check) {
-	for _, q := range quotes {
+	reported := map[string]bool{}
+	for _, q := range sourcing.WithLegs(quotes) {
 		for _, s := range q.Sources {
 			custom := e.cfg.Feeds.Source(s.Source)
-			if err, ok := errors.AsType[remediable](s.Err); ok && custom != nil && custom.Pool != nil && !q.Price.IsZero() {
+			isPool := custom != nil && custom.Pool != nil
+			if err, ok := errors.AsType[remediable](s.Err); ok && isPool && !q.Price.IsZero() && !reported[s.Source] {
+				reported[s.Source] = true
 				warnings = append(warnings, withAdvice(warned("sources", "%s has no price for %s: %v", s.Source, q.Pair, err),
 					"The pair is priced by fewer sources than configured.", err.Remedy())...)
 			}
