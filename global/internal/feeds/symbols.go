@@ -66,8 +66,8 @@ type entrySource struct {
 	name string
 }
 
-// checkReversed reports the reversed sources of the feeds that the node uses. Where they set the price, releases up to
-// 79194bf sign the reciprocal, so the file is rejected. Elsewhere those releases work, so it only gets a warning.
+// checkReversed reports the reversed sources of the feeds that the node uses. It rejects those that alone would set a
+// price. Beside other sources they get only a warning, because such a file may be in use, and its price may be right.
 func (p *parser) checkReversed() {
 	pairs := p.Pairs
 	if len(pairs) == 0 { // a devnet then signs every pair in the file
@@ -75,13 +75,7 @@ func (p *parser) checkReversed() {
 	}
 	for _, feed := range p.file.Needed(pairs, p.Defaults) {
 		reversed := slices.DeleteFunc(slices.Clone(feed.Sources), func(r Ref) bool { return !r.IsReversed })
-		if len(reversed) == 0 {
-			continue
-		}
-		setsPrice := feed.Sources[0].IsReversed
-		if feed.Rule == Median {
-			setsPrice = 2*len(reversed) > len(feed.Sources)
-		}
+		setsPrice := len(reversed) == len(feed.Sources) || feed.Rule == First && feed.Sources[0].IsReversed
 		for _, ref := range reversed {
 			at, market := p.symbolAt[entrySource{feed.Pair, ref.Name}], ref.Market(feed.Pair)
 			mistake := fmt.Sprintf("%s/%s is the reciprocal of %s", ref.Base, ref.Quote, market)
@@ -105,7 +99,8 @@ func (p *parser) isReversed(ref Ref, pair price.Pair) bool {
 	means := func(symbol, currency string) bool {
 		return strings.EqualFold(symbol, currency) || strings.EqualFold(symbol, p.Spellings[ref.Name][currency])
 	}
-	hasEither := func(base, quote string) bool { return means(ref.Base, base) || means(ref.Quote, quote) }
 	market := ref.Market(pair)
-	return hasEither(market.Quote(), market.Base()) && !hasEither(market.Base(), market.Quote())
+	hasWrongSide := means(ref.Base, market.Quote()) || means(ref.Quote, market.Base())
+	hasRightSide := means(ref.Base, market.Base()) || means(ref.Quote, market.Quote())
+	return hasWrongSide && !hasRightSide
 }
