@@ -80,7 +80,7 @@ func quorumRules() []Rule {
 		Name:     string(checkname.Sources),
 		Worst:    Warning,
 		evaluate: checkSources,
-		Meaning:  "A source is failing, frozen, an outlier or has delisted a pair, or a pair or leg has too few working sources.",
+		Meaning:  "A source is failing, frozen or an outlier, or has delisted a pair; or a pair or leg has too few working sources.",
 		Remedy:   "If the problem persists in a calm market, replace the source in GP_SOURCES or GP_FEEDS.",
 	}, {
 		Name:     string(checkname.LivePrices),

@@ -67,6 +67,9 @@ func TestDelistingIsNotAFaultOfTheSource(t *testing.T) {
 	if got := sourcing.DelistedOf(f.Sources()[0]).Rounds; got != 8 { // source_bad_rounds includes them
 		t.Errorf("got a delisting of %d rounds, want 8", got)
 	}
+	if got := fetch("-", ""); !message.Mentions(got.Detail, "failing…BTC-USD…503") || strings.Contains(got.Detail, "no longer") {
+		t.Errorf("listed again but failing: got %+v, want the failure alone", got)
+	}
 	if got := fetch("u", "u"); !strings.Contains(got.Remedy, "replace source0") || strings.Contains(got.Remedy, "other pairs") {
 		t.Errorf("all pairs delisted: got %+v, want only the advice to replace the source", got)
 	}

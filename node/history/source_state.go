@@ -145,7 +145,9 @@ func mayBeListed(a pairResult) bool { return !a.isUnlisted() }
 const persistentRounds = 3
 
 // isDelisted reports whether the source used to price the pair, and no longer lists it.
-func (a *pairResult) isDelisted() bool { return a.everPriced && a.unlisted >= persistentRounds }
+func (a *pairResult) isDelisted() bool {
+	return a.everPriced && a.isUnlisted() && a.unlisted >= persistentRounds
+}
 
 func (s *sourceTracker) findDelisted() (d sourcing.Delisted) {
 	for _, a := range matching(s.results, (*pairResult).isDelisted) {
