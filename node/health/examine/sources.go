@@ -111,6 +111,11 @@ func (e *examination) listResponses(quotes []price.Quote, culprit price.Pair) (o
 		if i >= len(quotes) && slices.ContainsFunc(all[:i], func(listed price.Quote) bool { return isSame(listed, q) }) {
 			continue
 		}
+		// A leg needs its full name only to tell it from a pair above.
+		pair := sourcing.PairOf(q.Pair)
+		if !slices.ContainsFunc(all[:i], func(listed price.Quote) bool { return sourcing.PairOf(listed.Pair) == pair }) {
+			q.Pair = pair
+		}
 		list, outcome := &others, "has no price"
 		if q.Pair == culprit {
 			list = &first
