@@ -67,6 +67,10 @@ func TestDelistingIsNotAFaultOfTheSource(t *testing.T) {
 	if got := sourcing.DelistedOf(f.Sources()[0]).Rounds; got != 8 { // source_bad_rounds includes them
 		t.Errorf("got a delisting of %d rounds, want 8", got)
 	}
+	f.repeat(1, func() []price.Quote { return []price.Quote{f.moving(t, btc, "-"), f.moving(t, eth, "")} })
+	if got := f.check(); got.Detail != "source0 no longer lists BTC-USD" {
+		t.Errorf("after one failed request: got %+v, want the delisting still", got)
+	}
 	if got := fetch("-", ""); !message.Mentions(got.Detail, "failing…BTC-USD…503") || strings.Contains(got.Detail, "no longer") {
 		t.Errorf("listed again but failing: got %+v, want the failure alone", got)
 	}

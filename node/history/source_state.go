@@ -49,6 +49,7 @@ type pairResult struct {
 	everPriced  bool // the source has returned a price for this pair at least once
 	badRounds   int  // consecutive fetches with an outlier or no price
 	unlisted    int  // fetches that found the pair unlisted, since its last price
+	failures    int  // consecutive fetches with any other error
 	aloneRounds int  // consecutive fetches in which only this one of several sources had a price
 	last        lastPrice
 }
@@ -122,11 +123,7 @@ func (s *sourceTracker) recordResult(round consensus.Round, q *price.Quote, sour
 	a.distance = all.distance(source.Price)
 	a.everPriced = a.everPriced || !a.missing
 	a.countAlone(q)
-	if !a.missing {
-		a.unlisted = 0
-	} else if a.isUnlisted() {
-		a.unlisted++
-	}
+	a.countListing()
 	switch {
 	case source.Steady, a.halted, a.isUnlisted():
 		a.last = lastPrice{}
@@ -137,6 +134,17 @@ func (s *sourceTracker) recordResult(round consensus.Round, q *price.Quote, sour
 	}
 }
 
+func (a *pairResult) countListing() {
+	switch {
+	case !a.missing:
+		a.unlisted, a.failures = 0, 0
+	case a.isUnlisted():
+		a.unlisted, a.failures = a.unlisted+1, 0
+	case !a.skipped:
+		a.failures++
+	}
+}
+
 func (a *pairResult) isUnlisted() bool { return errors.Is(a.err, price.ErrNoSuchPair) }
 
 func mayBeListed(a pairResult) bool { return !a.isUnlisted() }
@@ -144,9 +152,10 @@ func mayBeListed(a pairResult) bool { return !a.isUnlisted() }
 // persistentRounds is how many fetches make a problem persistent, as in the sources check.
 const persistentRounds = 3
 
-// isDelisted reports whether the source used to price the pair, and no longer lists it.
+// isDelisted reports whether the source used to price the pair, and no longer lists it. One failed request doesn't
+// change that, but a persistent failure is reported as such.
 func (a *pairResult) isDelisted() bool {
-	return a.everPriced && a.isUnlisted() && a.unlisted >= persistentRounds
+	return a.everPriced && a.unlisted >= persistentRounds && a.failures < persistentRounds
 }
 
 func (s *sourceTracker) findDelisted() (d sourcing.Delisted) {
