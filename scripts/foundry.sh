@@ -31,6 +31,7 @@ need_forge() {
 
 main() {
   local commands files=(src test "$PWD/deploy/contracts/MockGossipPrice.sol")
+  local pools=$PWD/test/onchain/testdata/uniswap/Pools.sol # forge lint would need its imports and an older compiler
   need node nodejs
   need npm npm
   need_forge
@@ -39,7 +40,7 @@ main() {
   FOUNDRY_DENY=warnings bash -ec "$commands"
   cd docs/examples/foundry
   say "forge fmt"
-  forge fmt --check "${files[@]}" ../../../test/onchain/testdata/uniswap/Pools.sol
+  forge fmt --check "${files[@]}" "$pools"
   say "forge lint"
   forge lint --deny warnings "${files[@]}"
   say "passed in $SECONDS s"
