@@ -195,7 +195,7 @@ func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 func TestSpotPricesGetAWarning(t *testing.T) {
 	t.Setenv("HOME", home)
 	const address = `"0x1111111111111111111111111111111111111111"`
-	const want = "feeds.yaml:1: sources.dex.call: …spot price…pool source"
+	const want = "feeds.yaml:1: sources.dex…spot price…pool source"
 	for call, isSpot := range map[string]bool{
 		`"quoteExactInputSingle(address,address,uint24,uint256,uint160)", args: [*a, *a, 3000, 1e18, 0]`: true,
 		`"get_dy(uint256, uint256, uint256)", args: [0, 1, 1e18]`:                                        true,
@@ -209,8 +209,12 @@ func TestSpotPricesGetAWarning(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", call, err)
 		}
+		if other, err := loadFeeds(t, text, "GP_PAIRS=ETH-USD"); err != nil || message.Mentions(fmt.Sprint(other.Warnings()), want) {
+			t.Errorf("%s for another node's pair: got the error %v and the warnings %q, want neither", call, err, other.Warnings())
+		}
 		_, shared, sharedErr := node.CheckFeeds("feeds.yaml", text)
 		devnet, _ := config.Parse(nil)
+		devnet.Pairs = nil // it signs every pair in the file
 		if err := cmp.Or(sharedErr, devnet.ReadFeeds(node.FeedsFile)); err != nil {
 			t.Fatalf("%s: %v", call, err)
 		}

@@ -21,6 +21,7 @@ import (
 type Contract struct {
 	Address  common.Address
 	Calldata hexutil.Bytes
+	function string // its name, without the parameters
 }
 
 // WordSize is the number of bytes in an ABI value.
@@ -33,10 +34,9 @@ func (p *parser) parseContract(v value, keys map[string]value) *Contract {
 	if !keys["exponent"].isSet() {
 		p.require(v, keys, "decimals", "18")
 	}
-	return &Contract{
-		Address:  scalar(&p.document, keys["contract"], parseAddress),
-		Calldata: p.encodeCall(keys["call"], keys["args"]),
-	}
+	c := &Contract{Address: scalar(&p.document, keys["contract"], parseAddress)}
+	c.function, c.Calldata = p.encodeCall(keys["call"], keys["args"])
+	return c
 }
 
 // parseChain parses the keys that contracts and pools share, and returns the chain's ID.
@@ -78,8 +78,20 @@ var spotFunctions = []string{
 	"getSpotPrice", "getSpotPriceSansFee", // Balancer
 }
 
-// encodeCall returns the calldata for a function signature and its list of arguments.
-func (p *parser) encodeCall(call, args value) []byte {
+// warnOfSpotPrices warns about the sources in use that call one of spotFunctions.
+func (p *parser) warnOfSpotPrices() {
+	for _, feed := range p.feedsInUse() {
+		for _, ref := range feed.Sources {
+			if s := p.file.Source(ref.Name); s != nil && s.Contract != nil && slices.Contains(spotFunctions, s.Contract.function) {
+				p.warnf(p.sourceAt[ref.Name], "%s returns a spot price, which one trade can move to any value: "+
+					"read a Uniswap v3 pool's average with a pool source instead (see docs/guides/pools.md)", s.Contract.function)
+			}
+		}
+	}
+}
+
+// encodeCall returns the function's name and the calldata, given a signature and its list of arguments.
+func (p *parser) encodeCall(call, args value) (function string, calldata []byte) {
 	parts := scalar(&p.document, call, func(text string) ([]string, error) {
 		if parts := signature.FindStringSubmatch(strings.ReplaceAll(text, ", ", ",")); parts != nil {
 			return parts, nil
@@ -89,24 +101,21 @@ func (p *parser) encodeCall(call, args value) []byte {
 	})
 	items := p.items(args, "[1e18]")
 	if parts == nil || (args.isSet() && items == nil) {
-		return nil
-	}
-	if function, _, _ := strings.Cut(parts[0], "("); slices.Contains(spotFunctions, function) {
-		p.warnf(call, "%s returns a spot price, which one trade can move to any value: "+
-			"read a Uniswap v3 pool's average with a pool source instead (see docs/guides/pools.md)", function)
+		return "", nil
 	}
 	types := strings.FieldsFunc(parts[1], func(r rune) bool { return r == ',' })
 	if len(items) != len(types) {
 		p.failf(call, "the function takes %d arguments, but args has %d: add a line such as 'args: [1e18]', "+
 			"or correct the signature", len(types), len(items))
-		return nil
+		return "", nil
 	}
-	calldata := crypto.Keccak256([]byte(parts[0]))[:4]
+	calldata = crypto.Keccak256([]byte(parts[0]))[:4]
 	for i, item := range items {
 		word := scalar(&p.document, item, func(text string) ([]byte, error) { return encodeArgument(types[i], text) })
 		calldata = append(calldata, common.LeftPadBytes(word, WordSize)...)
 	}
-	return calldata
+	function, _, _ = strings.Cut(parts[0], "(")
+	return function, calldata
 }
 
 // encodeArgument returns the big-endian bytes of an argument, without padding.

@@ -72,6 +72,7 @@ func Parse(text string, s Settings) (*File, []Problem) {
 	}
 	p.checkUse()
 	p.checkReversed()
+	p.warnOfSpotPrices()
 	p.warnOfUnusedPools()
 	if len(p.problems) > 0 {
 		slices.SortStableFunc(p.problems, func(a, b Problem) int { return a.Line - b.Line })
@@ -87,6 +88,14 @@ func Check(s Settings) []Problem {
 	p := &parser{Settings: s}
 	p.checkUse()
 	return p.problems
+}
+
+// feedsInUse returns the feeds of the pairs that the node signs, and their legs.
+func (p *parser) feedsInUse() []Feed {
+	if len(p.Pairs) == 0 { // a devnet then signs every pair in the file
+		return p.file.Needed(p.file.Pairs(), p.Defaults)
+	}
+	return p.file.Needed(p.Pairs, p.Defaults)
 }
 
 // addEntry parses a member of the pairs section.

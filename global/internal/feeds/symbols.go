@@ -69,11 +69,7 @@ type entrySource struct {
 // checkReversed reports the reversed sources of the feeds that the node uses. It rejects those that alone would set a
 // price. Beside other sources they get only a warning, because such a file may be in use, and its price may be right.
 func (p *parser) checkReversed() {
-	pairs := p.Pairs
-	if len(pairs) == 0 { // a devnet then signs every pair in the file
-		pairs = p.file.Pairs()
-	}
-	for _, feed := range p.file.Needed(pairs, p.Defaults) {
+	for _, feed := range p.feedsInUse() {
 		reversed := slices.DeleteFunc(slices.Clone(feed.Sources), func(r Ref) bool { return !r.IsReversed })
 		setsPrice := len(reversed) == len(feed.Sources) || feed.Rule == First && feed.Sources[0].IsReversed
 		for _, ref := range reversed {
