@@ -24,7 +24,7 @@ var ErrNotFound = errors.New("not found")
 type Checker interface {
 	// Checks returns the results of all health checks, always in the same order.
 	Checks() []health.Check
-	// Ready returns the failing checks. The node is ready if there are none.
+	// Ready returns the failing checks. The node is ready if there are none, unless it has left the network.
 	Ready() []health.Check
 	// Page returns the handler for /, /api and /assets/.
 	Page() http.Handler

@@ -95,7 +95,7 @@ func (s *Server) reportErrors(serve handlerFunc) http.Handler {
 		problem := problemOf(err)
 		unavailable := problem.Status == http.StatusServiceUnavailable
 		clientGone := ctx.Err() != nil
-		if unavailable && !clientGone && !errors.Is(err, errStarting) {
+		if unavailable && !clientGone && !errors.Is(err, errStarting) && !errors.Is(err, errLeft) {
 			faultlog.Record(ctx, r.Pattern+": "+problem.Detail, err)
 		}
 		if unavailable && isEventSource(r) {
@@ -126,7 +126,7 @@ func problemOf(err error) problemError {
 		return p
 	case errors.Is(err, ErrNotFound):
 		return problemf(http.StatusNotFound, "%s", err)
-	case errors.Is(err, errStarting), errors.Is(err, errFull):
+	case errors.Is(err, errStarting), errors.Is(err, errFull), errors.Is(err, errLeft):
 		return problemf(http.StatusServiceUnavailable, "%s", err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return problemf(http.StatusServiceUnavailable, "request timed out after %s", requestTimeout)

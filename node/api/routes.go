@@ -7,6 +7,7 @@
 //  4. response.go writes the JSON result or error, or csv.go streams a file.
 //
 // server.go handles listening and shutdown, stream.go serves events, and openapi.go documents the routes.
+// left.go has what changes once the node has left the network.
 
 package api
 
@@ -185,7 +186,7 @@ func (s *Server) newHandler() http.Handler {
 	mux.Handle("GET /api", s.reportErrors(s.servePage))
 	mux.Handle("GET /assets/{name}", s.reportErrors(s.servePage))
 	mux.HandleFunc("/", rejectUnknown)
-	return allowOrigins(s.options.Origins, mux)
+	return allowOrigins(s.options.Origins, s.closeAfterLeaving(mux))
 }
 
 // routeHandler returns a handler that parses the route's parameters and calls its endpoint.

@@ -33,6 +33,9 @@ type Readiness struct {
 
 func readiness(_ context.Context, n Checker, _ *request) (Readiness, error) {
 	problems := n.Ready()
+	if left, hasLeft := departure(n); hasLeft {
+		problems = append([]health.Check{leftProblem(left)}, problems...)
+	}
 	return Readiness{Ready: len(problems) == 0, Problems: nonNil(problems)}, nil
 }
 

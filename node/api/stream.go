@@ -67,6 +67,9 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request, q query) er
 	if err != nil {
 		return err
 	}
+	if isPastLastPrice(node) {
+		return errLeft
+	}
 	if !conns.Reserve(r.Context()) {
 		return errFull
 	}
@@ -76,12 +79,13 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request, q query) er
 	defer s.streams.slots.Release(1)
 	w.Header().Set("Content-Type", mediaStream)
 	w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx buffers the events
+	w.Header().Set("Connection", "close")     // so that a load balancer can send the reconnect to another node
 	if r.Method == http.MethodHead {
 		return nil
 	}
 	s.streams.open.Inc()
 	defer s.streams.open.Dec()
-	err = s.streams.sendEvents(w, r, node.Feed(), q.selects)
+	err = s.streams.sendEvents(w, r, node, q.selects)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		s.streams.dropped.Inc()
 	}
@@ -103,12 +107,16 @@ func askToReconnect(w http.ResponseWriter, reason string) {
 	send(w, mediaStream, http.StatusOK, body)
 }
 
-// sendEvents streams the selected pairs' events until the client disconnects, a write fails or the server stops.
-func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed, selects func(price.Pair) bool) error {
+// sendEvents streams the selected pairs' events until the client disconnects, a write fails, the server stops, or
+// the node has left the network and sent its last prices.
+func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, node Node, selects func(price.Pair) bool) error {
 	control := http.NewResponseController(w)
 	_ = control.SetReadDeadline(time.Time{}) // a stream outlives readTimeout
 	ticker := time.NewTicker(keepAlive)
 	defer ticker.Stop()
+	leftCheck := time.NewTicker(leftCheckPeriod)
+	defer leftCheck.Stop()
+	feed, isEnding := node.Feed(), false
 
 	// Get the position before enabling the feed, so that the client receives every event the feed records.
 	next := feed.numberAfter(r.Header.Get("Last-Event-ID"))
@@ -139,6 +147,9 @@ func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed,
 		if len(events) > 0 {
 			continue // the feed may have more than one batch
 		}
+		if isEnding {
+			return nil
+		}
 		select {
 		case <-r.Context().Done():
 			return nil
@@ -148,6 +159,8 @@ func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed,
 			return control.SetWriteDeadline(time.Now().Add(batchTimeout))
 		case <-ticker.C:
 			notice = feed.idLine(next-1) + "\n"
+		case <-leftCheck.C:
+			isEnding = isPastLastPrice(node)
 		case <-added:
 		}
 	}
