@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	// reconnectAfter is the delay before reconnecting to a node after an error.
+	// reconnectAfter is the shortest time between two attempts to connect to a node. A stream that lasted longer is
+	// reopened at once, because a load balancer may have another node.
 	reconnectAfter = 10 * time.Second
 	// maxFetches limits concurrent requests to one node.
 	maxFetches = 16
@@ -29,6 +30,7 @@ func (r *Relay) follow(ctx context.Context, node *api.Client) {
 	warnings := newThrottle()
 	announce := true
 	for ctx.Err() == nil {
+		nextAttempt := time.Now().Add(reconnectAfter)
 		err := r.readStream(ctx, node, func() {
 			r.update(func(s *status) { s.nodeErr = nil })
 			warnings.Recovered()
@@ -46,7 +48,7 @@ func (r *Relay) follow(ctx context.Context, node *api.Client) {
 			r.Log.Warn("cannot get prices from node", "node", node.URL(), "error", err.Error())
 			announce = true
 		}
-		global.Wait(ctx, reconnectAfter)
+		global.Wait(ctx, time.Until(nextAttempt))
 	}
 }
 
