@@ -12,7 +12,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/internal/checkname"
 )
 
 // leftCheckPeriod is how often an open stream checks whether its node has left. A timer for the date would miss a
@@ -49,7 +48,7 @@ func isPastLastPrice(n Node) bool {
 // alerts, and the operator has an hour to stop the node.
 func leftProblem(left time.Time) health.Check {
 	return health.Check{
-		Name:    string(checkname.Membership),
+		Name:    "membership",
 		State:   health.Failing,
 		Detail:  "this node left the network at " + global.RFC3339(left),
 		Meaning: "It gets no new prices.",
