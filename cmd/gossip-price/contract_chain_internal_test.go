@@ -50,6 +50,14 @@ func (c *testChain) check(err error) {
 	}
 }
 
+// ChainId implements eth_chainId.
+func (c *testChain) ChainId() hexutil.Uint64 { return 1 } //nolint:staticcheck // the name selects the RPC method
+
+// GetBlockByNumber implements eth_getBlockByNumber.
+func (c *testChain) GetBlockByNumber(string, bool) map[string]hexutil.Uint64 {
+	return map[string]hexutil.Uint64{"number": 1, "timestamp": hexutil.Uint64(time.Now().Unix())}
+}
+
 // GetCode implements eth_getCode.
 func (c *testChain) GetCode(address common.Address, _ string) hexutil.Bytes {
 	c.mu.Lock()

@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // publicAddress is the first account of anvil.
@@ -378,6 +379,30 @@ func TestContractFeedRejectsAnOversizedRPCResponse(t *testing.T) {
 	}))
 	defer provider.Close()
 	expect(t, exitFailure, "", "exceeds 8 MiB", "", feedArgs(chainOwner, provider.URL)...)
+}
+
+func TestContractCheckAcceptsSpareProviders(t *testing.T) {
+	const secret = "the-key-of-the-provider"
+	chain := newTestChain(t)
+	dir := newOrgDir(t)
+	t.Setenv("GP_RELAYCONTRACT", chain.deploy(dir))
+	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		if request.URL.Path != "/"+secret {
+			t.Errorf("the provider received %s, want only its own key", request.URL)
+		}
+		http.Error(w, "unknown project "+secret, http.StatusUnauthorized)
+	}))
+	defer refusing.Close()
+	bad := refusing.URL + "/" + secret
+	expect(t, 0, "matches the roster", "", "", "contract", "check", dir, "--rpc", chain.url+", "+bad)
+	t.Setenv("GP_RELAYRPC", bad+","+chain.url)
+	expect(t, 0, "matches the roster", "", "", "contract", "check", dir)
+
+	t.Setenv("GP_RELAYRPC", bad+","+bad)
+	code, _, stderr := gp(t, "", "contract", "check", dir)
+	if code != exitFailure || !message.Mentions(stderr, "provider 1…401…provider 2…401") || strings.Contains(stderr, secret) {
+		t.Errorf("exit code %d, want each provider's error and no secret: %s", code, stderr)
+	}
 }
 
 // An RPC URL often contains an API key, which the provider may also echo in its error.

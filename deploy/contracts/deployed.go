@@ -404,10 +404,13 @@ func hideSecrets(text, rpcURL string) string {
 	if decoded, err := url.PathUnescape(rpcURL); err == nil {
 		rpcURL += "/" + decoded
 	}
-	isSeparator := func(c rune) bool { return strings.ContainsRune("/?&=:@", c) }
-	for word := range strings.FieldsFuncSeq(rpcURL, isSeparator) {
-		if len(word) >= minSecret {
-			text = strings.ReplaceAll(text, word, "(hidden)")
+	// A comma may be part of a secret, or end one URL of a list.
+	for _, separators := range []string{"/?&=:@", "/?&=:@, \t\r\n"} {
+		isSeparator := func(c rune) bool { return strings.ContainsRune(separators, c) }
+		for word := range strings.FieldsFuncSeq(rpcURL, isSeparator) {
+			if len(word) >= minSecret {
+				text = strings.ReplaceAll(text, word, "(hidden)")
+			}
 		}
 	}
 	return text

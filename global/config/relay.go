@@ -22,7 +22,7 @@ import (
 // in the same order.
 type Relay struct {
 	Nodes     []string // URLs
-	RPC       string
+	RPC       string   // one URL or several; see RPCURLs
 	Contract  signing.Address
 	Threshold uint64 // ppm
 	Heartbeat time.Duration
@@ -94,7 +94,7 @@ func (p *parser) relay(r *rawRelay, node *Config) Relay {
 	threshold, thresholds := p.thresholds(&r.RelayThreshold, node.Pairs)
 	return Relay{
 		Nodes:              parseList(p, &r.RelayNodes, input.HTTPURL),
-		RPC:                parseOne(p, &r.RelayRPC, input.HTTPURL),
+		RPC:                parseOne(p, &r.RelayRPC, parseRPC),
 		Contract:           parseOne(p, &r.RelayContract, parseAddress),
 		Threshold:          threshold,
 		Thresholds:         thresholds,
@@ -131,6 +131,6 @@ func RelayRPC() (string, error) {
 	_ = r.RelayRPC.Decode(os.Getenv(r.RelayRPC.name)) // never fails
 	var p parser
 	p.readSecretFile(&r.RelayRPC)
-	rpc := parseOne(&p, &r.RelayRPC, input.HTTPURL)
+	rpc := parseOne(&p, &r.RelayRPC, parseRPC)
 	return rpc, p.err()
 }

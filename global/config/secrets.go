@@ -229,7 +229,11 @@ func (c Config) LogAttr() slog.Attr {
 
 // LogAttr is like Config.LogAttr. The Relay must come from LoadRelay.
 func (r *Relay) LogAttr() slog.Attr {
-	hosts := map[string]string{"GP_RELAYNODES": hostsOf(r.Nodes...), "GP_RELAYRPC": hostsOf(r.RPC)}
+	providers, err := RPCURLs(r.RPC)
+	if err != nil { // the caller has replaced it
+		providers = []string{r.RPC}
+	}
+	hosts := map[string]string{"GP_RELAYNODES": hostsOf(r.Nodes...), "GP_RELAYRPC": hostsOf(providers...)}
 	return logGroup(r.values, hosts)
 }
 

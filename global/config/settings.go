@@ -62,7 +62,7 @@ type raw struct {
 // rawRelay holds the variables that only a relay reads.
 type rawRelay struct {
 	RelayNodes            variable `defaultValue:"http://127.0.0.1:9000" secret:"url" desc:"Comma-separated API URLs of the nodes that the relay reads prices from."`
-	RelayRPC              variable `secret:"url" desc:"HTTP or HTTPS URL of the chain's JSON-RPC endpoint. Required."`
+	RelayRPC              variable `secret:"url" desc:"HTTP or HTTPS URL of the chain's JSON-RPC endpoint, or a comma-separated list in which the later ones are spares. Required."`
 	RelayContract         variable `desc:"Address of the GossipPrice contract. Required."`
 	RelayKeyFile          variable `desc:"Path of a file or pipe containing the key of the account that pays for gas. By default, the relay uses relay.key in GP_DATADIR, generating it on first start."`
 	RelayKeyPassword_File variable `desc:"Like GP_KEYPASSWORD_FILE, for the relay's key."` //nolint:staticcheck // the field's name is the variable's name

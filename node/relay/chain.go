@@ -3,13 +3,16 @@ package relay
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/big"
+	"time"
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/accounts/abi/bind/v2"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/relay/internal/evmrpc"
 	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
 )
@@ -29,14 +32,50 @@ type Chain interface {
 	ethereum.ChainStateReader
 }
 
-// DialCaller returns a client for contracts.Open that reads a chain with the same requests as a relay. The URL must
-// be an HTTP or HTTPS one. Only its context limits how long a call takes. The client does not need to be closed.
+// DialCaller returns a client for contracts.Open that reads a chain with the same requests as a relay. The client
+// does not need to be closed.
+//
+// The URL is an HTTP or HTTPS one, or a list as in GP_RELAYRPC. With a single URL, only its context limits how long
+// a call takes. With a list, a call moves to the next provider after a third of the time that ctx has left.
 func DialCaller(ctx context.Context, url string) (bind.ContractCaller, error) {
-	connection, err := evmrpc.Dial(ctx, url, 0)
+	urls := splitRPC(url)
+	if len(urls) == 1 {
+		connection, err := evmrpc.Dial(ctx, url, 0)
+		if err != nil {
+			return nil, err
+		}
+		return evmrpc.New(connection), nil
+	}
+	timeout := callTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = time.Until(deadline) / 3
+	}
+	providers, err := evmrpc.DialProviders(ctx, urls, timeout)
 	if err != nil {
 		return nil, err
 	}
-	return evmrpc.New(connection), nil
+	if err := providers.Connect(ctx, nil); err != nil {
+		return nil, fmt.Errorf("%w: %s", err, providers.Faults())
+	}
+	return evmrpc.New(providers), nil
+}
+
+// dial returns a relay's connection to the provider or providers in a value of GP_RELAYRPC.
+func dial(ctx context.Context, rpc string) (evmrpc.Connection, error) {
+	if urls := splitRPC(rpc); len(urls) > 1 {
+		return evmrpc.DialProviders(ctx, urls, callTimeout)
+	}
+	return evmrpc.Dial(ctx, rpc, callTimeout)
+}
+
+// splitRPC returns the URLs in a value of GP_RELAYRPC. Any other text is left whole, because a program that embeds
+// a relay may pass whatever go-ethereum can dial.
+func splitRPC(rpc string) []string {
+	urls, err := config.RPCURLs(rpc)
+	if err != nil {
+		return []string{rpc}
+	}
+	return urls
 }
 
 // chainClient has all the calls that a relay makes.

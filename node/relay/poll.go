@@ -191,7 +191,11 @@ func (r *Relay) publish(v *view) {
 }
 
 func (r *Relay) spendingPath() string {
-	return filepath.Join(r.DataDir, fmt.Sprintf("relay-%s-%s.spent", r.chainID.Load(), r.Key.Address()))
+	return filepath.Join(r.DataDir, r.spendingFile(r.chainID.Load()))
+}
+
+func (r *Relay) spendingFile(chainID *big.Int) string {
+	return fmt.Sprintf("relay-%s-%s.spent", chainID, r.Key.Address())
 }
 
 // mismatchError indicates that the settings, the key and the chain don't match. Retrying can't fix that, so

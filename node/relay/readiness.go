@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
+	"github.com/gossip-price/gossip-price/node/relay/internal/evmrpc"
 )
 
 // maxExtraPause caps how long beyond GP_RELAYHEARTBEAT the network may go without signing a price. It matches
@@ -50,6 +51,9 @@ func (s *status) unreadFor(now time.Time) time.Duration {
 	}
 	return now.Sub(s.unreadSince)
 }
+
+// blockAge returns how old the latest block was when it was read.
+func (s *status) blockAge() time.Duration { return s.readAt.Sub(s.blockTime) }
 
 func (s *status) whyUnread() string {
 	if s.readErr != nil {
@@ -224,7 +228,7 @@ func (s *status) causes(now time.Time) []string {
 	var causes []string
 	if s.readErr != nil || s.unreadFor(now) > maxReadTime {
 		causes = append(causes, s.whyUnread())
-	} else if age := s.readAt.Sub(s.blockTime); age > maxBlockTime {
+	} else if age := s.blockAge(); age > evmrpc.StalledAfter {
 		causes = append(causes, fmt.Sprintf("the latest block (%d) is %s old; "+
 			"check for a stalled chain, a slow chain clock or a lagging RPC", s.block, toSeconds(age)))
 	}

@@ -5,7 +5,7 @@
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 //
-// A relay runs six kinds of goroutines:
+// A relay runs seven kinds of goroutines:
 //
 //   - One follower per node verifies and caches prices (follow.go, internal/cache).
 //   - The poll loop reads the chain (poll.go) and pushes the prices that are due (due.go, turns.go, push.go).
@@ -14,6 +14,7 @@
 //   - The halt watcher asks the nodes whether an overdue pair is halted (halts.go).
 //   - The roster watchers reload the roster file, if there is one, and compare it with the nodes' (roster.go).
 //   - The signer watcher tests a remote key while it is failing (signer.go).
+//   - The provider watcher probes the RPC providers, if there are several (providers.go, internal/evmrpc).
 package relay
 
 import (
@@ -96,14 +97,16 @@ type Relay struct {
 }
 
 // New returns a relay. Call Run exactly once to start it.
-func New(o Options) *Relay {
+func New(o Options) *Relay { return newRelay(o, newSharedChain(o.Chain)) }
+
+func newRelay(o Options, chain *sharedChain) *Relay {
 	r := &Relay{
 		Options:   o,
-		chain:     newSharedChain(o.Chain),
+		chain:     chain,
 		wake:      make(chan struct{}, 1),
 		absent:    map[signing.Address]uint64{},
 		rulesLock: semaphore.NewWeighted(1),
-		reported:  reported{warnings: newThrottle()},
+		reported:  reported{providerWarnings: newThrottle(), warnings: newThrottle()},
 	}
 	r.status.deliveryTime = r.deliveryTime()
 	r.cache = cache.New(o.Pairs, r.status.deliveryTime)
@@ -124,6 +127,9 @@ func (r *Relay) Run(ctx context.Context) {
 		}
 	}
 	r.logBudget()
+	if r.chain.providers != nil {
+		workers.Go(func() { r.chain.providers.Watch(ctx) })
+	}
 	workers.Go(func() { r.watchRoster(ctx) })
 	workers.Go(func() { r.watchSigner(ctx) })
 	var nodes []*api.Client
@@ -137,11 +143,19 @@ func (r *Relay) Run(ctx context.Context) {
 	r.pollLoop(ctx)
 }
 
-// connect loads the roster, then reads the chain ID and the contract's properties and settings.
+// connect loads the roster and opens the contract.
 func (r *Relay) connect(ctx context.Context) error {
 	if err := r.openRoster(); err != nil {
 		return err
 	}
+	if r.chain.providers != nil {
+		return r.openOnAnyProvider(ctx)
+	}
+	return r.openContract(ctx)
+}
+
+// openContract reads the chain ID and the contract's properties and settings.
+func (r *Relay) openContract(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	chainID, err := r.chain.ChainID(ctx)
@@ -162,6 +176,7 @@ func (r *Relay) connect(ctx context.Context) error {
 func (r *Relay) pollLoop(ctx context.Context) {
 	failures := 0
 	for ctx.Err() == nil {
+		before := r.snapshot()
 		busy, err := r.poll(ctx)
 		wait := r.idleTime()
 		if busy {
@@ -172,6 +187,9 @@ func (r *Relay) pollLoop(ctx context.Context) {
 		} else {
 			failures++
 			wait = r.retryDelay(err, failures)
+		}
+		if movedOn := r.judgeProvider(&before, err); movedOn {
+			wait = busyInterval
 		}
 		select {
 		case <-ctx.Done():

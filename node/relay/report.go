@@ -88,7 +88,7 @@ func (r *Relay) checkChain() health.Check {
 		check.Remedy = "Run `gossip-price contract check` with the network's current roster, and give the relay " +
 			"that roster if it has one. If both are current, check the nodes in GP_RELAYNODES."
 	}
-	return check
+	return r.withProviderFaults(check)
 }
 
 // describeRejections describes the first pair whose prices are being rejected, and counts the others.
@@ -127,6 +127,9 @@ type reported struct {
 	contract health.Check
 
 	lowBudget bool
+
+	providerFault    bool // the last line about providers was a warning
+	providerWarnings faultlog.Throttle
 }
 
 func (r *Relay) reportLoop(ctx context.Context) {
@@ -162,6 +165,7 @@ func (r *Relay) report() {
 		r.warn(v.err.Error(), false)
 	}
 	r.reportContractCheck()
+	r.reportProviders()
 	r.reportBudget()
 }
 

@@ -45,6 +45,12 @@ func (w *world) start(changes ...func(*Options)) *running {
 func (w *world) startWithRPC(first rpcHandler, changes ...func(*Options)) *running {
 	r := &running{world: w, rpc: w.newRPC(), log: new(logBuffer)}
 	r.rpc.set(first)
+	r.run(New(r.options(changes)))
+	return r
+}
+
+func (r *running) options(changes []func(*Options)) Options {
+	w := r.world
 	o := Options{
 		Relay: config.Relay{
 			RPC: testURL, Contract: signing.Address(w.address), Pairs: []price.Pair{"ETH-USD"},
@@ -59,7 +65,12 @@ func (w *world) startWithRPC(first rpcHandler, changes ...func(*Options)) *runni
 	for _, change := range changes {
 		change(&o)
 	}
-	r.Relay = New(o)
+	return o
+}
+
+func (r *running) run(relay *Relay) {
+	w := r.world
+	r.Relay = relay
 	r.streams.Add(1)
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var done sync.WaitGroup
@@ -70,7 +81,6 @@ func (w *world) startWithRPC(first rpcHandler, changes ...func(*Options)) *runni
 	}
 	w.t.Cleanup(r.stop)
 	synctest.Wait()
-	return r
 }
 
 // startReady runs a relay and waits until it has pushed a price of 3000.

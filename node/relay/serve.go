@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/ethereum/go-ethereum/ethclient"
+	"github.com/ethereum/go-ethereum/rpc"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -16,7 +16,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/internal/remotekey"
 	"github.com/gossip-price/gossip-price/node/internal/summary"
-	"github.com/gossip-price/gossip-price/node/relay/internal/evmrpc"
 )
 
 const (
@@ -34,12 +33,13 @@ func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version
 	if err != nil {
 		return err
 	}
-	connection, err := evmrpc.Dial(ctx, settings.RPC, callTimeout)
+	connection, err := dial(ctx, settings.RPC)
 	if err != nil {
 		return fmt.Errorf("connect to GP_RELAYRPC: %w", contracts.PlainError(err, settings.RPC))
 	}
-	chain := ethclient.NewClient(connection) // New uses only its connection
-	defer chain.Close()
+	if single, ok := connection.(*rpc.Client); ok {
+		defer single.Close() // a program that embeds a relay may pass a WebSocket URL
+	}
 	server, err := api.Listen(ctx, api.Options{
 		Addr:        settings.APIAddr,
 		Version:     version,
@@ -50,7 +50,7 @@ func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version
 		return fmt.Errorf("%w; if a node runs on this host, give the relay its own GP_APIADDR and GP_METRICSADDR",
 			err)
 	}
-	r := New(Options{Relay: settings, Key: key, Chain: chain, Log: log, Metrics: server.Metrics()})
+	r := newRelay(Options{Relay: settings, Key: key, Log: log, Metrics: server.Metrics()}, newConcurrentChain(connection))
 	server.Attach(served{r})
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return server.Run(ctx) })

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 	"math/big"
-	"net/http"
 	"regexp"
 	"sync/atomic"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
-	"github.com/ethereum/go-ethereum/rpc"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/gossip-price/gossip-price/deploy/contracts"
@@ -26,16 +24,23 @@ import (
 // so that no call can bypass the lock.
 type sharedChain struct {
 	chain      chainClient
-	concurrent bool // calls may overlap
+	providers  *evmrpc.Providers // behind chain; nil unless there are several
+	concurrent bool              // calls may overlap
 	calls      *semaphore.Weighted
 	exhausted  atomic.Bool // retries didn't help the last call, as when a quota is used up, so they are suspended
 }
 
 func newSharedChain(chain Chain) *sharedChain {
 	if plain, ok := chain.(*ethclient.Client); ok {
-		return &sharedChain{chain: evmrpc.New(plain.Client()), concurrent: true, calls: semaphore.NewWeighted(math.MaxInt64)}
+		return newConcurrentChain(plain.Client())
 	}
 	return &sharedChain{chain: chainAdapter{chain}, calls: semaphore.NewWeighted(1)}
+}
+
+func newConcurrentChain(connection evmrpc.Connection) *sharedChain {
+	c := &sharedChain{chain: evmrpc.New(connection), concurrent: true, calls: semaphore.NewWeighted(math.MaxInt64)}
+	c.providers, _ = connection.(*evmrpc.Providers)
+	return c
 }
 
 // retryPauses are the waits before each repetition of a call. They outlast a limit on requests per second.
@@ -73,26 +78,14 @@ func readAt[T any](ctx context.Context, c *sharedChain, block *big.Int, call fun
 	return retry(ctx, c, func(err error) bool { return isTransient(err) || !mustRecur(err) }, call)
 }
 
-// codeLimitExceeded is the JSON-RPC error code for a rate limit in EIP-1474.
-const codeLimitExceeded = -32005
-
 var (
-	rateLimitText    = regexp.MustCompile(`(?i)rate.?limit|too many requests|request limit`)
 	missingBlockText = regexp.MustCompile(`(?i)(header|block)( \S+)? not found|unknown block|beyond head`)
 	tooLargeText     = regexp.MustCompile(`(?i)out ?of ?gas|gas (limit|cap|required)|too (large|big)|size`)
 )
 
 // isTransient reports whether err comes from a rate limit, or from a server that doesn't have the latest block yet.
 func isTransient(err error) bool {
-	if response, ok := errors.AsType[rpc.HTTPError](err); ok && response.StatusCode == http.StatusTooManyRequests {
-		return true
-	}
-	if response, ok := errors.AsType[rpc.Error](err); ok {
-		if code := response.ErrorCode(); code == codeLimitExceeded || code == http.StatusTooManyRequests {
-			return true
-		}
-	}
-	return rateLimitText.MatchString(err.Error()) || missingBlockText.MatchString(err.Error())
+	return evmrpc.IsRateLimit(err) || missingBlockText.MatchString(err.Error())
 }
 
 // mustRecur reports whether a call reverted, or was too large.

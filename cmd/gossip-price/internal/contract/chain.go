@@ -32,14 +32,14 @@ func rpcFlag(f *pflag.FlagSet) {
 	cli.TextFlag(f, new(string), "rpc", "JSON-RPC `URL` of the chain (default GP_RELAYRPC or GP_RELAYRPC_FILE)")
 }
 
-// chooseRPC returns the RPC URL from --rpc or the environment, or "" if neither is set. Errors never quote
+// chooseRPC returns the RPC URL or URLs from --rpc or the environment, or "" if neither is set. Errors never quote
 // the URL, which may contain an API key.
 func chooseRPC(f *pflag.FlagSet) (string, error) {
 	if !f.Changed("rpc") {
 		return config.RelayRPC()
 	}
-	rpc, err := input.HTTPURL(f.Lookup("rpc").Value.String())
-	if err != nil {
+	rpc := input.Trim(f.Lookup("rpc").Value.String())
+	if _, err := config.RPCURLs(rpc); err != nil {
 		return "", fmt.Errorf("%w: --rpc: %w", global.ErrUsage, err)
 	}
 	return rpc, nil

@@ -14,14 +14,18 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/rpc"
 )
 
+// Connection makes JSON-RPC calls. It is a single provider's *rpc.Client, or Providers.
+type Connection interface {
+	CallContext(ctx context.Context, result any, method string, params ...any) error
+}
+
 // Client is safe for concurrent use. In all methods, a nil block number means the latest block.
-type Client struct{ connection *rpc.Client }
+type Client struct{ connection Connection }
 
 // New returns a client that uses connection, but doesn't close it.
-func New(connection *rpc.Client) *Client { return &Client{connection: connection} }
+func New(connection Connection) *Client { return &Client{connection: connection} }
 
 // ChainID returns the ID that transactions must be signed for.
 func (c *Client) ChainID(ctx context.Context) (*big.Int, error) { return c.number(ctx, "eth_chainId") }
@@ -147,16 +151,3 @@ func callObject(call ethereum.CallMsg) map[string]any {
 	}
 	return object
 }
-
-// TemporaryError marks an error that says nothing about the request, such as a rate limit. Changing the request
-// wouldn't help.
-type TemporaryError struct{ Cause error }
-
-// Error implements error.
-func (e TemporaryError) Error() string { return e.Cause.Error() }
-
-// Unwrap returns the cause.
-func (e TemporaryError) Unwrap() error { return e.Cause }
-
-// Temporary tells contracts.Deployed not to split a read.
-func (TemporaryError) Temporary() bool { return true }

@@ -3,6 +3,9 @@ package evmrpc
 import (
 	"context"
 	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/rpc"
@@ -23,6 +26,32 @@ const (
 // Dial returns a connection whose responses are limited in size. The timeout applies to each call, unless it is 0.
 func Dial(ctx context.Context, url string, timeout time.Duration) (*rpc.Client, error) {
 	return rpc.DialOptions(ctx, url, rpc.WithHTTPClient(newHTTPClient(timeout)))
+}
+
+// DialProviders is like Dial for several HTTP or HTTPS URLs. The connections don't need to be closed.
+func DialProviders(ctx context.Context, urls []string, timeout time.Duration) (*Providers, error) {
+	var connections []Connection
+	for _, url := range urls {
+		connection, err := Dial(ctx, url, timeout)
+		if err != nil {
+			return nil, err
+		}
+		connections = append(connections, connection)
+	}
+	return NewProviders(urls, connections), nil
+}
+
+// domainOf returns the part of a URL that names its provider. Subdomains are left out, because some contain an API key.
+func domainOf(text string) string {
+	u, err := url.Parse(text)
+	if err != nil {
+		return "invalid URL"
+	}
+	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
+		return u.Host
+	}
+	labels := strings.Split(u.Host, ".")
+	return strings.Join(labels[max(len(labels)-2, 0):], ".")
 }
 
 func newHTTPClient(timeout time.Duration) *http.Client {

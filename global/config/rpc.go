@@ -1,0 +1,63 @@
+package config
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+// RPCURLs returns the URLs in a value of GP_RELAYRPC, which is one HTTP or HTTPS URL or a comma-separated list of them.
+// The error never includes any part of a URL.
+//
+// A URL may itself contain commas, so a comma separates two URLs only if a scheme follows. It must also be followed by
+// a space if the URL embeds another, as in https://proxy/?to=https://a,https://b.
+func RPCURLs(text string) ([]string, error) {
+	items := splitBeforeURLs(input.Trim(text))
+	if len(items) == 1 {
+		url, err := input.HTTPURL(text)
+		if err != nil {
+			return nil, err
+		}
+		return []string{url}, nil
+	}
+	last := len(items) - 1
+	items[last] = strings.TrimSuffix(items[last], ",") // as in other lists
+	var urls []string
+	for i, item := range items {
+		url, err := input.HTTPURL(item)
+		if strings.HasSuffix(input.Trim(item), ",") {
+			return nil, fmt.Errorf("item %d is empty: want a value before each comma", i+2)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("item %d: %w", i+1, err)
+		}
+		urls = append(urls, url)
+	}
+	return urls, nil
+}
+
+var startsWithScheme = regexp.MustCompile(`^\w+://`)
+
+func splitBeforeURLs(text string) []string {
+	pieces := strings.Split(text, ",")
+	items := []string{pieces[0]}
+	for _, piece := range pieces[1:] {
+		last := len(items) - 1
+		embedsURL := strings.Count(items[last], "://") > 1
+		isEmbeddedToo := embedsURL && startsWithScheme.MatchString(piece) // with no space before it
+		if startsWithScheme.MatchString(input.Trim(piece)) && !isEmbeddedToo {
+			items = append(items, piece)
+		} else {
+			items[last] += "," + piece
+		}
+	}
+	return items
+}
+
+// parseRPC checks a value of GP_RELAYRPC, and returns it unchanged.
+func parseRPC(text string) (string, error) {
+	_, err := RPCURLs(text)
+	return text, err
+}

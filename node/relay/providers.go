@@ -1,0 +1,107 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/big"
+	"os"
+	"time"
+
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/relay/internal/evmrpc"
+	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
+)
+
+// With several RPC providers, evmrpc.Providers chooses among them. This file tells it what only the relay knows, and
+// reports its faults. With a single provider, r.chain.providers is nil.
+
+const providersRemedy = "Fix or replace that provider in GP_RELAYRPC. The relay returns to a provider once it works."
+
+// openOnAnyProvider opens the contract through the first provider that lets it.
+func (r *Relay) openOnAnyProvider(ctx context.Context) error {
+	if err := r.chain.providers.Connect(ctx, r.previousChain()); err != nil {
+		return err
+	}
+	for { // each pass leaves one provider fewer without a fault
+		if err := r.openContract(ctx); err == nil || !r.chain.providers.Fail(err) {
+			return err
+		}
+	}
+}
+
+// judgeProvider passes on what a poll has shown about its provider, beyond the outages that a single call reveals. It
+// reports whether the next poll will use a spare, and so need not back off.
+func (r *Relay) judgeProvider(before *status, pollErr error) (movedOn bool) {
+	providers, after := r.chain.providers, r.snapshot()
+	switch {
+	case providers == nil:
+	case after.readErr != nil, isUnexpectedRejection(pollErr):
+		return providers.Fail(pollErr)
+	case after.unminedErr != nil && before.unminedErr == nil:
+		return providers.Fail(errors.New("the transactions that it accepted were not mined"))
+	case after.blockAge() > evmrpc.StalledAfter:
+		providers.Doubt()
+	}
+	return false
+}
+
+// isUnexpectedRejection reports whether a provider refused a push for a reason that another provider may not share.
+func isUnexpectedRejection(err error) bool {
+	_, byProvider := errors.AsType[evmrpc.ProviderError](err)
+	_, byContract := errors.AsType[contracts.Refusal](err)
+	return byProvider && !byContract && !errors.Is(err, sender.ErrFeeTooLow)
+}
+
+// previousChain returns the chain on which the relay last sent a transaction, going by its spending files, or nil.
+func (r *Relay) previousChain() (chainID *big.Int) {
+	files, _ := os.ReadDir(r.DataDir)
+	var latest time.Time
+	for _, file := range files {
+		id := new(big.Int)
+		if _, err := fmt.Sscanf(file.Name(), "relay-%d-", id); err != nil || file.Name() != r.spendingFile(id) {
+			continue
+		}
+		if info, err := file.Info(); err == nil && info.ModTime().After(latest) {
+			chainID, latest = id, info.ModTime()
+		}
+	}
+	return chainID
+}
+
+func (r *Relay) providerFaults() string {
+	if r.chain.providers == nil {
+		return ""
+	}
+	return r.chain.providers.Faults()
+}
+
+// withProviderFaults adds the faulty providers to the chain check. A faulty spare counts too, so that it can be fixed
+// before it is needed.
+func (r *Relay) withProviderFaults(check health.Check) health.Check {
+	faults := r.providerFaults()
+	if faults == "" {
+		return check
+	}
+	check.Detail += "; " + faults
+	if check.State == health.OK {
+		check.State, check.Meaning = health.Warning, "The relay has fewer spare RPC providers to fall back on."
+		check.Remedy = providersRemedy
+	}
+	return check
+}
+
+// reportProviders logs faulty providers, subject to throttling, and their recovery.
+func (r *Relay) reportProviders() {
+	logged := &r.reported
+	switch faults := r.providerFaults(); {
+	case faults != "" && logged.providerWarnings.Allow(faults, time.Now()):
+		r.Log.Warn("an RPC provider is not working", "reason", faults, "remedy", providersRemedy)
+		logged.providerFault = true
+	case faults == "" && logged.providerFault:
+		r.Log.Info("all RPC providers are working")
+		logged.providerFault = false
+		logged.providerWarnings.Recovered()
+	}
+}
