@@ -13,14 +13,13 @@ import (
 // haltInterval is the pause between requests for the nodes' halts. It is less than any delivery time.
 const haltInterval = 10 * time.Second
 
-// watchHalts records the nodes' halts while any price is overdue, until ctx is canceled. It polls, because
-// released relays would reject a new kind of event in the stream.
+// watchHalts records the nodes' halts and their view of the late pairs while any price is overdue, until ctx is
+// canceled. It polls, because released relays would reject a new kind of event in the stream.
 func (r *Relay) watchHalts(ctx context.Context, nodes []*api.Client) {
 	for global.Wait(ctx, reportEvery) {
 		s := r.snapshot()
 		isOverdue := func(seen seenPrice) bool { return r.isOverdue(&s, seen, time.Now()) }
-		isLate := func(pair price.Pair) bool { return r.silence(pair) > r.usualSilence(&s) }
-		if !slices.ContainsFunc(s.seen, isOverdue) && !slices.ContainsFunc(r.Pairs, isLate) {
+		if !slices.ContainsFunc(s.seen, isOverdue) && len(r.lateRounds(&s)) == 0 {
 			continue
 		}
 		asked := time.Now()
@@ -32,7 +31,10 @@ func (r *Relay) watchHalts(ctx context.Context, nodes []*api.Client) {
 			}
 		}
 		r.update(func(s *status) { s.haltedAt = haltedAt })
-		global.Wait(ctx, haltInterval)
+		pause, cancel := context.WithTimeout(ctx, haltInterval) // a slow node must not delay the next request for halts
+		r.queryLatePairs(pause, nodes)
+		<-pause.Done()
+		cancel()
 	}
 }
 
@@ -61,31 +63,4 @@ func (r *Relay) haltedPairs() (halted []price.Pair) {
 		}
 	}
 	return halted
-}
-
-// silence returns the age of the newest price that the nodes have sent for a pair, or 0 if there is none.
-func (r *Relay) silence(pair price.Pair) time.Duration {
-	prices, _ := r.cache.Of(pair)
-	if len(prices) == 0 {
-		return 0
-	}
-	return time.Since(prices[len(prices)-1].RoundTime.Time)
-}
-
-// usualSilence returns the longest expected gap between two prices. That is maxAge, unless the rounds are longer.
-func (r *Relay) usualSilence(s *status) time.Duration {
-	if round := r.cache.RoundLength(r.Heartbeat); round < r.Heartbeat {
-		return max(s.settings.MaxAge, round+time.Minute)
-	}
-	return s.settings.MaxAge
-}
-
-// silentPairs returns the pairs that the network should have signed again by now, and that aren't halted. The
-// contract's price may still be within GP_RELAYHEARTBEAT, but it no longer follows the market.
-func (r *Relay) silentPairs() []price.Pair {
-	s := r.snapshot()
-	limit := r.usualSilence(&s) + 2*haltInterval // gives watchHalts time to report a halt
-	return slices.DeleteFunc(slices.Clone(r.Pairs), func(pair price.Pair) bool {
-		return r.silence(pair) <= limit || time.Since(s.haltedAt[pair]) <= limit
-	})
 }

@@ -37,7 +37,9 @@ func TestRelayPushesOnThresholdOrHeartbeat(t *testing.T) {
 		w.expect("before the heartbeat", "2999.92", 3)
 		w.deliver("3000", r)
 		w.expect("the heartbeat", "3000.00", 4)
-		r.expectNoWarning()
+		if r.log.count("WARN") != r.log.count(nodesSilent) {
+			w.t.Errorf("want no warning, except about the hour without prices:\n%s", r.log)
+		}
 		if got := r.gauge("round_seconds"); got != float64(pushed.Add(time.Hour).Unix()) {
 			w.t.Errorf("round_seconds gauge = %.0f, want %d", got, pushed.Add(time.Hour).Unix())
 		}

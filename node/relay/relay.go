@@ -11,7 +11,7 @@
 //   - The poll loop reads the chain (poll.go) and pushes the prices that are due (due.go, turns.go, push.go).
 //   - The reporter compares the contract with the cached prices (readiness.go) and logs the result
 //     (report.go). It never waits for the chain, so it keeps logging while the RPC hangs.
-//   - The halt watcher asks the nodes whether an overdue pair is halted (halts.go).
+//   - The halt watcher asks the nodes whether an overdue pair is halted (halts.go) or quiet (silence.go).
 //   - The roster watchers reload the roster file, if there is one, and compare it with the nodes' (roster.go).
 //   - The signer watcher tests a remote key while it is failing (signer.go).
 //   - The provider watcher probes the RPC providers, if there are several (providers.go, internal/evmrpc).
@@ -106,7 +106,7 @@ func newRelay(o Options, chain *sharedChain) *Relay {
 		wake:      make(chan struct{}, 1),
 		absent:    map[signing.Address]uint64{},
 		rulesLock: semaphore.NewWeighted(1),
-		reported:  reported{providerWarnings: newThrottle(), warnings: newThrottle()},
+		reported:  reported{providerWarnings: newThrottle(), warnings: newThrottle(), silences: newThrottle()},
 	}
 	r.status.deliveryTime = r.deliveryTime()
 	r.cache = cache.New(o.Pairs, r.status.deliveryTime)
@@ -257,6 +257,7 @@ type status struct {
 	unpushed    price.Pair // a pair that the nodes sign and the relay should push, but that is not in Pairs
 
 	haltedAt map[price.Pair]time.Time // when the nodes last reported each pair as halted
+	late     map[price.Pair]latePair  // as of the last query
 }
 
 // seenPrice is a stored price that is visible to the contract's consumers, and how the contract has compared

@@ -74,7 +74,7 @@ func (r *Relay) checkChain() health.Check {
 	case len(silent) > 0:
 		check.State, check.Detail = health.Warning, "the nodes have stopped sending "+health.Named(silent, ", ")
 		check.Meaning = "The contract's price no longer follows the market."
-		check.Remedy = "Run `gossip-price status` on a node. If it is healthy, check maxAge with `gossip-price contract check`."
+		check.Remedy = silenceRemedy
 	}
 	if pair := r.snapshot().unpushed; pair != "" {
 		check.Detail += fmt.Sprintf("; the nodes also sign %s, which this relay doesn't push", pair)
@@ -126,6 +126,9 @@ type reported struct {
 	warnings faultlog.Throttle
 	contract health.Check
 
+	silent   bool // the last line about silence was a warning
+	silences faultlog.Throttle
+
 	lowBudget bool
 
 	providerFault    bool // the last line about providers was a warning
@@ -164,6 +167,7 @@ func (r *Relay) report() {
 	case v.err != nil:
 		r.warn(v.err.Error(), false)
 	}
+	r.reportSilence()
 	r.reportContractCheck()
 	r.reportProviders()
 	r.reportBudget()
@@ -230,6 +234,11 @@ func (r *Relay) registerGauges() gauges {
 			Help:        "1 if the pair's on-chain price is overdue because the nodes report a halt, else 0.",
 			ConstLabels: prometheus.Labels{"pair": string(pair)},
 		}, func() float64 { return oneIf(r.isHalted(new(r.snapshot()), i, time.Now())) })
+		with.NewGaugeFunc(prometheus.GaugeOpts{
+			Name:        "gossip_price_relay_nodes_silent",
+			Help:        "1 if the nodes have stopped sending the pair's prices, and report no halt or quiet market, else 0.",
+			ConstLabels: prometheus.Labels{"pair": string(pair)},
+		}, func() float64 { return oneIf(r.isSilent(pair)) })
 	}
 	return g
 }
