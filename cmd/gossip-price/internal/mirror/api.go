@@ -81,7 +81,8 @@ func (s *service) refresh(ctx context.Context) {
 	}
 }
 
-// querySources asks the sources which pairs are halted, and compares their rosters with the mirror's.
+// querySources asks the sources which pairs are halted, compares their rosters with the mirror's, and checks for a
+// stall.
 func (s *service) querySources(ctx context.Context) {
 	var nodes []*api.Client
 	for _, src := range s.mirror.sources {
@@ -91,11 +92,16 @@ func (s *service) querySources(ctx context.Context) {
 	}
 	halted, roster := api.HaltedPairs(ctx, nodes), api.CheckRoster(ctx, nodes, s.mirror.policy.Dated)
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	if roster != s.roster && roster.State != health.OK {
 		s.log.Warn("check the roster", "reason", roster.Detail, "remedy", roster.Remedy)
 	}
 	s.halted, s.roster = halted, roster
+	s.mu.Unlock()
+	stalled := 0.0
+	if s.isStalled(ctx, nodes) {
+		stalled = 1
+	}
+	s.stalled.Set(stalled)
 }
 
 func (s *service) counted(src *source, r result, row *consensus.Row) {

@@ -21,6 +21,7 @@ type status struct {
 	rows        *prometheus.CounterVec
 	sourceUp    *prometheus.GaugeVec
 	latestRound *prometheus.GaugeVec
+	stalled     prometheus.Gauge
 
 	mu        sync.Mutex       // guards the fields below
 	failures  map[string]error // the result of the last attempt, by task, such as a source name or databaseTask
@@ -55,6 +56,10 @@ func newStatus(log *slog.Logger, registry prometheus.Registerer) *status {
 			Name: "gossip_price_mirror_latest_round_seconds",
 			Help: "Start of the newest stored round of a pair, in Unix seconds.",
 		}, []string{"pair"}),
+		stalled: metrics.NewGauge(prometheus.GaugeOpts{
+			Name: "gossip_price_mirror_stalled",
+			Help: "1 if the mirror's newest price is stale or missing, and the sources report no halt or quiet market, else 0.",
+		}),
 	}
 }
 

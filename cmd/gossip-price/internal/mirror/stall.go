@@ -1,0 +1,73 @@
+package mirror
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api"
+)
+
+// isStalled reports whether the mirror has stopped getting prices for no good reason. Unlike the price check, it looks
+// only at the newest round of any pair, so that it ignores retired pairs and the progress of a backfill.
+func (s *service) isStalled(ctx context.Context, nodes []*api.Client) bool {
+	s.mu.Lock()
+	var newest time.Time
+	for pair := range s.latest {
+		if round := s.latest[pair].RoundTime.Time; round.After(newest) {
+			newest = round
+		}
+	}
+	anyHalted := len(s.halted) > 0
+	s.mu.Unlock()
+	if newest.IsZero() {
+		return !anyHalted
+	}
+	overdue := slices.DeleteFunc(s.Pairs(), func(pair price.Pair) bool {
+		latest, _ := s.Latest(pair)
+		return !latest.RoundTime.Equal(newest) || !latest.Stale || latest.Halted
+	})
+	switch {
+	case len(overdue) == 0:
+		return false
+	case len(nodes) == 0: // a database or a file can't report a halt, so only a failure counts
+		return len(s.Ready()) > 0
+	default:
+		return !confirmRound(ctx, nodes, overdue, newest)
+	}
+}
+
+// confirmRound reports whether, for each pair, at least half of the responding nodes have the given round as their
+// latest, and don't expect a newer one yet. They know the network's GP_HEARTBEAT, which the mirror may not.
+func confirmRound(ctx context.Context, nodes []*api.Client, pairs []price.Pair, round time.Time) bool {
+	ctx, cancel := context.WithTimeout(ctx, minPause)
+	defer cancel()
+	responses := make([]*api.Pairs, len(nodes))
+	var requests sync.WaitGroup
+	for i, node := range nodes {
+		requests.Go(func() {
+			if response := new(api.Pairs); node.Get(ctx, "/v1/pairs", nil, response) == nil {
+				responses[i] = response
+			}
+		})
+	}
+	requests.Wait()
+	responses = slices.DeleteFunc(responses, func(response *api.Pairs) bool { return response == nil })
+	for _, pair := range pairs {
+		confirms := func(p api.Pair) bool {
+			return p.Pair == pair && p.RoundTime.Equal(round) && (p.Halted || p.Stale != nil && !*p.Stale)
+		}
+		votes := 0
+		for _, response := range responses {
+			if slices.ContainsFunc(response.Pairs, confirms) {
+				votes++
+			}
+		}
+		if votes == 0 || 2*votes < len(responses) {
+			return false
+		}
+	}
+	return true
+}
