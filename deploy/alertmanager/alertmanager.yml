@@ -98,12 +98,12 @@ inhibit_rules:
     equal: [job, network, instance, pair]
 
   - source_matchers: [alertname = RelayNotReady]
-    target_matchers: [alertname = RelayFeedOld]
+    target_matchers: [alertname =~ "RelayFeedOld|RelayNodesSilent"]
     equal: [job, network, instance]
   - source_matchers: [alertname = RelayBudgetRunningOut]
     target_matchers: [alertname = RelayBudgetLow]
     equal: [job, network, instance]
-  # The relay is scraped in a separate job, so only the network label links it to its nodes.
+  # Relays and mirrors are scraped in separate jobs, so only the network label links them to their nodes.
   - source_matchers: [alertname =~ "QuorumLost|NoPrices", network != ""]
-    target_matchers: [alertname = RelayFeedOld]
+    target_matchers: [alertname =~ "RelayFeedOld|RelayNodesSilent|MirrorStalled"]
     equal: [network]

@@ -665,6 +665,25 @@ groups:
             the relay's balance (`gossip_price_relay_balance`), GP_RELAYMAXFEE and GP_RELAYMAXSPEND.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaynotready
 
+      # The relay has already waited for longer than the network may go without a price, so `for` needn't depend on
+      # the round length.
+      - alert: RelayNodesSilent
+        expr: |-
+          gossip_price_relay_nodes_silent == 1
+        for: 1m
+        keep_firing_for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Relay {{ $labels.instance }} has stopped receiving {{ $labels.pair }} prices'
+          description: >-
+            The relay's nodes have sent no price for longer than the contract's `maxAge`, and report no halt or
+            quiet market. The on-chain price is frozen, although the relay may still be ready.
+          action: >-
+            Run `gossip-price status --url http://{{ $labels.instance }}`, and then run it on each node or mirror in
+            GP_RELAYNODES. Fix or replace any that is stale or has left the roster. If all are healthy, restart the
+            relay.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaynodessilent
+
       # Allows twice the relay's heartbeat interval, which relays up to release 68b6298 need if the nodes set
       # GP_DEVIATIONTHRESHOLD.
       - alert: RelayFeedOld
@@ -730,3 +749,23 @@ groups:
           action: >-
             Raise GP_RELAYMAXSPEND on {{ $labels.instance }}, check its balance, and restart it.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaybudgetrunningout
+
+  # Scrape the mirror in a job whose name starts with gossip-price, so that NodeDown covers it too.
+  - name: gossip-price-mirror
+    rules:
+      - alert: MirrorStalled
+        expr: |-
+          gossip_price_mirror_stalled == 1
+        for: 5m
+        keep_firing_for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Mirror {{ $labels.instance }} has stopped copying prices'
+          description: >-
+            A mirror's newest price is stale or missing, and its sources report no halt or quiet market. The mirror
+            catches up by itself once the cause is fixed.
+          action: >-
+            Run `gossip-price status --url http://{{ $labels.instance }}` to see whether the sources, the database or
+            the roster is at fault. If only the `price` check warns, run it on each source, and fix or replace any
+            that is stale.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#mirrorstalled

@@ -672,6 +672,43 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: '{instance="a"}', value: 1}
+  - name: 'a ready relay with a silent pair, one whose nodes pause briefly, and one of an older release'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_relay_nodes_silent{job="gossip-price-relay", instance="a", pair="ETH-USD"}', values: '0 1 1 0x7'}
+      - {series: 'gossip_price_relay_nodes_silent{job="gossip-price-relay", instance="a", pair="EUR-USD"}', values: '0x10'}
+      - {series: 'gossip_price_relay_nodes_silent{job="gossip-price-relay", instance="b", pair="ETH-USD"}', values: '0 1 0x8'}
+      - {series: 'gossip_price_relay_ready{job="gossip-price-relay", instance="a"}', values: '1x10'}
+      - {series: 'gossip_price_relay_ready{job="gossip-price-relay", instance="older release"}', values: '1x10'}
+    promql_expr_test:
+      - expr: 'count by (instance, pair) (ALERTS{alertname="RelayNodesSilent", alertstate="firing"})'
+        eval_time: 1m
+      - expr: 'count by (instance, pair) (ALERTS{alertname="RelayNodesSilent", alertstate="firing"})'
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{instance="a", pair="ETH-USD"}', value: 1}
+      - expr: 'count by (instance, pair) (ALERTS{alertname="RelayNodesSilent", alertstate="firing"})'
+        eval_time: 6m
+  - name: 'a stalled mirror triggers only its own alert, unlike one that pauses briefly or only has a warning'
+    interval: 1m
+    input_series:
+      - {series: 'up{job="gossip-price-mirror", instance="a"}', values: '1x30'}
+      - {series: 'gossip_price_mirror_stalled{job="gossip-price-mirror", instance="a"}', values: '0 1x29'}
+      - {series: 'gossip_price_mirror_check{job="gossip-price-mirror", instance="a", name="sources"}', values: '2x30'}
+      - {series: 'gossip_price_mirror_check{job="gossip-price-mirror", instance="a", name="store"}', values: '2x30'}
+      - {series: 'gossip_price_mirror_stalled{job="gossip-price-mirror", instance="b"}', values: '0 1x3 0x25'}
+      - {series: 'gossip_price_mirror_check{job="gossip-price-mirror", instance="older release", name="price"}', values: '1x30'}
+    promql_expr_test:
+      - expr: 'count by (instance) (ALERTS{alertname="MirrorStalled", alertstate="firing"})'
+        eval_time: 5m
+      - expr: 'count by (instance) (ALERTS{alertname="MirrorStalled", alertstate="firing"})'
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{instance="a"}', value: 1}
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[30m]))'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="MirrorStalled", instance="a"}', value: 1}
   - name: 'a feed that stands still, and one that gets a price every two hours'
     interval: 1m
     input_series:

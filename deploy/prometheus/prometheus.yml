@@ -22,3 +22,6 @@ scrape_configs:
   - job_name: gossip-price-relay
     static_configs:
       - targets: []
+  - job_name: gossip-price-mirror
+    static_configs:
+      - targets: []

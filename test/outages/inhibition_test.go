@@ -80,10 +80,12 @@ func inhibitions() []inhibition {
 		"RelayBudgetRunningOut instance=a", []string{"RelayBudgetLow instance=a"}, []string{"RelayBudgetLow instance=b"},
 	}, {
 		"RelayNotReady instance=a",
-		[]string{"RelayFeedOld instance=a"},
-		[]string{"RelayFeedOld instance=b", "RelayBalanceLow instance=a"},
+		[]string{"RelayFeedOld instance=a", "RelayNodesSilent instance=a"},
+		[]string{"RelayFeedOld instance=b", "RelayNodesSilent instance=b", "RelayBalanceLow instance=a"},
 	}, {
-		"QuorumLost instance=a", []string{"RelayFeedOld job=relay"}, []string{"RelayNotReady job=relay"},
+		"QuorumLost instance=a",
+		[]string{"RelayFeedOld job=relay", "RelayNodesSilent job=relay", "MirrorStalled job=mirror"},
+		[]string{"RelayNotReady job=relay"},
 	}}
 }
 
