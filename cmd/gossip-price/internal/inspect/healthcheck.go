@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
@@ -25,6 +27,8 @@ must also be ready: prices are reaching quorum and being stored.`,
 	}
 	ready := c.Flags().Bool("ready", false, "probe /readyz instead of /healthz")
 	target := cli.URLFlag(c)
+	var delay time.Duration // the Kubernetes manifest's preStop hook uses this, because the image has no sleep command
+	cli.DurationFlag(c.Flags(), &delay, "delay", 0, "wait for `DURATION` before probing, as in a preStop hook")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		path := "/healthz"
 		if *ready {
@@ -36,6 +40,9 @@ must also be ready: prices are reaching quorum and being stored.`,
 		node, err := cli.Client(*target)
 		if err != nil {
 			return err
+		}
+		if !global.Wait(c.Context(), delay) {
+			return c.Context().Err()
 		}
 		ctx, cancel := context.WithTimeout(c.Context(), requestTimeout)
 		defer cancel()
