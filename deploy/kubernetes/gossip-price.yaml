@@ -3,7 +3,9 @@
 
 apiVersion: v1
 kind: Service
-metadata: {name: node1}
+metadata:
+  name: node1
+  labels: {app: gossip-price, role: member, metrics-job: gossip-price}
 spec:
   clusterIP: None
   # Readiness requires a quorum and the database, so peers must be able to resolve a node that isn't ready.
@@ -16,7 +18,9 @@ spec:
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: node1}
+metadata:
+  name: node1
+  labels: {app: gossip-price, role: member}
 spec:
   replicas: 1 # never scale up: a second pod could sign a conflicting price with the same key
   serviceName: node1
@@ -71,6 +75,10 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: api}
             timeoutSeconds: 5
+          lifecycle:
+            preStop: # keep serving until the prices Service has dropped this pod
+              # Not the sleep action: Kubernetes 1.29 accepts it here, and then can't create the pod.
+              exec: {command: [/gossip-price, healthcheck, --delay, 5s]}
           resources:
             requests: {cpu: 50m, memory: 128Mi}
             limits: {memory: 512Mi} # no CPU limit, because a throttled node signs late
@@ -82,12 +90,15 @@ spec:
             - {name: data, mountPath: /data}
             - {name: secrets, mountPath: /secrets, readOnly: true}
             - {name: roster, mountPath: /etc/gossip-price, readOnly: true} # a subPath would miss updates
+            - {name: feeds-file, mountPath: /etc/gossip-price-feeds, readOnly: true}
       volumes:
-        - name: secrets
+        - name: secrets # each key becomes a file, and has no effect unless a _FILE variable names it
           # A node rejects a key file with the default mode, 0644. fsGroup turns 0400 into 0440.
           secret: {secretName: node1, defaultMode: 0400}
         - name: roster
           configMap: {name: roster}
+        - name: feeds-file
+          configMap: {name: feeds, optional: true}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
@@ -97,7 +108,9 @@ spec:
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: bootstrap}
+metadata:
+  name: bootstrap
+  labels: {app: gossip-price, role: bootstrap, metrics-job: gossip-price-bootstrap}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -108,7 +121,9 @@ spec:
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {name: bootstrap}
+metadata:
+  name: bootstrap
+  labels: {app: gossip-price, role: bootstrap}
 spec:
   replicas: 1
   serviceName: bootstrap
@@ -148,6 +163,9 @@ spec:
             httpGet: {path: /healthz, port: api}
             timeoutSeconds: 5
             failureThreshold: 6
+          readinessProbe: # without one, a rollout treats a crashing pod as ready
+            httpGet: {path: /healthz, port: api}
+            timeoutSeconds: 5
           resources:
             requests: {cpu: 10m, memory: 64Mi}
             limits: {memory: 512Mi}
@@ -167,10 +185,13 @@ spec:
         - name: roster
           configMap: {name: roster}
 ---
-# Routes status page and API requests to any ready member.
+# Routes status page and API requests to any ready member. It has no metrics-job label, because Prometheus would
+# scrape each member twice.
 apiVersion: v1
 kind: Service
-metadata: {name: prices}
+metadata:
+  name: prices
+  labels: {app: gossip-price}
 spec:
   selector: {app: gossip-price, role: member}
   ports:
