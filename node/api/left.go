@@ -6,42 +6,62 @@ package api
 import (
 	"errors"
 	"net/http"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// leftCheckPeriod is how often an open stream checks whether its node has left. A timer for the date would miss a
-// roster file that arrives later.
+// leftCheckPeriod is how often the server checks whether its node has left.
 const leftCheckPeriod = time.Second
 
 var errLeft = errors.New("this node has left the network and gets no new prices; use a current member")
 
 // keyHolder is a node with its own key, such as node.Node. A mirror has none, and so can't leave.
 type keyHolder interface {
-	Policy() consensus.Policy
+	Node
 	Address() signing.Address
 }
 
-// departure returns when n left the network, if it has. Unlike Node.Network, it is cheap enough for every request.
-func departure(n Checker) (left time.Time, hasLeft bool) {
-	member, ok := n.(keyHolder)
+// departure finds out whether a node has left the network: the roster no longer lists it, and the members have
+// disconnected it (rule 9.2). Until they do, it gets their prices, and with GP_ALLOWEDPEERS they never do.
+//
+// The zero value is ready, and safe for concurrent use.
+type departure struct {
+	mu          sync.Mutex // guards the fields below, which cache Node.Network, because every request needs it
+	checked     time.Time
+	isConnected bool
+}
+
+// of returns the end of n's membership, if n has left.
+func (d *departure) of(n Checker) (left time.Time, hasLeft bool) {
+	node, ok := n.(keyHolder)
 	if !ok {
 		return time.Time{}, false
 	}
-	policy := member.Policy()
-	round := policy.LeaveRound(member.Address(), time.Now())
-	return round.Start(), round != 0
+	policy := node.Policy()
+	round := policy.LeaveRound(node.Address(), time.Now())
+	return round.Start(), round != 0 && !d.reachesMember(node)
 }
 
-// isPastLastPrice reports whether n is a former member whose last certificates have had time to arrive. The members
-// disconnect it then (rule 9.2).
-func isPastLastPrice(n Node) bool {
-	left, hasLeft := departure(n)
-	return hasLeft && time.Since(left) >= n.Policy().ClockSkew
+func (d *departure) reachesMember(n Node) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if time.Since(d.checked) >= leftCheckPeriod {
+		d.checked = time.Now()
+		d.isConnected = slices.ContainsFunc(n.Network().Members, func(m members.Member) bool { return m.Connected })
+	}
+	return d.isConnected
+}
+
+func (s *Server) hasLeft() bool {
+	_, hasLeft := s.departure.of(s.node())
+	return hasLeft
 }
 
 // leftProblem is why a former member is not ready. Only /readyz reports it, because a failing check would also raise
@@ -61,7 +81,7 @@ func leftProblem(left time.Time) health.Check {
 // connection.
 func (s *Server) closeAfterLeaving(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, hasLeft := departure(s.node()); hasLeft {
+		if s.hasLeft() {
 			w.Header().Set("Connection", "close")
 		}
 		h.ServeHTTP(w, r)

@@ -19,15 +19,15 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/members"
 	"github.com/gossip-price/gossip-price/test/message"
 )
-
-const clockSkew = 5 * time.Second
 
 // member is a fake node that has an address, and a roster that can change.
 type member struct {
 	*fake
-	roster atomic.Pointer[roster.Roster]
+	roster    atomic.Pointer[roster.Roster]
+	connected atomic.Bool // to one of the other members
 }
 
 func newMember(t *testing.T, dates ...string) *member {
@@ -58,8 +58,14 @@ func (m *member) Address() signing.Address { return m.policy.Roster[0] }
 
 func (m *member) Policy() consensus.Policy {
 	policy := m.policy
-	policy.Dated, policy.ClockSkew = m.roster.Load(), clockSkew
+	policy.Dated = m.roster.Load()
 	return policy
+}
+
+func (m *member) Network() members.Network {
+	network := m.fake.Network()
+	network.Members[0].Connected = m.connected.Load()
+	return network
 }
 
 const (
@@ -70,8 +76,9 @@ const (
 func TestOnlyAFormerMemberIsUnreadyAndClosesConnections(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		dates   []string
-		hasLeft bool
+		dates     []string
+		connected bool
+		hasLeft   bool
 	}{
 		"member":        {dates: []string{""}},
 		"not a member":  {},
@@ -80,8 +87,11 @@ func TestOnlyAFormerMemberIsUnreadyAndClosesConnections(t *testing.T) {
 		"rejoining":     {dates: []string{"until=" + past, "from=" + future}},
 		"rejoined":      {dates: []string{"until=" + past, "from=2021-01-01T00:00:00Z"}},
 		"former member": {dates: []string{"until=" + past}, hasLeft: true},
+		"allowed peer": {dates: []string{"until=" + past}, connected: true},
 	} {
-		_, get := serve(t, newMember(t, c.dates...))
+		node := newMember(t, c.dates...)
+		node.connected.Store(c.connected)
+		_, get := serve(t, node)
 		for _, target := range []string{"/readyz", "HEAD /v1/stream"} {
 			if got := get(target); (got.Code == http.StatusServiceUnavailable) != c.hasLeft {
 				t.Errorf("%s, %s: got %d %s, want 503 only from a former member", name, target, got.Code, got.Body)
@@ -144,14 +154,19 @@ func TestStreamEndsAfterTheFormerMembersLastPrice(t *testing.T) {
 			t.Error("the stream's connection can be reused, want it closed so that a reconnect is balanced again")
 		}
 		node.setDates(t, "until="+global.RFC3339(left))
-		time.AfterFunc(time.Until(left)+clockSkew-time.Millisecond, func() { node.feed.Certified(node.rows[0]) })
+		node.connected.Store(true)
+		disconnected := left.Add(5 * time.Second)
+		time.AfterFunc(time.Until(disconnected), func() {
+			node.feed.Certified(node.rows[0])
+			node.connected.Store(false)
+		})
 
 		body, err := io.ReadAll(resp.Body)
 		if err != nil || !bytes.Contains(body, []byte(node.rows[0].ID.String())) {
 			t.Errorf("stream = %.100s, %v; want the last price and a clean end", body, err)
 		}
-		if took := time.Since(left); took > clockSkew+time.Second {
-			t.Errorf("the stream ended %s after the node left, want at most %s", took, clockSkew+time.Second)
+		if took := time.Since(disconnected); took > time.Second {
+			t.Errorf("the stream ended %s after the node was disconnected, want at most 1s", took)
 		}
 	})
 }

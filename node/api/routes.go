@@ -151,7 +151,7 @@ func (s *Server) processRoutes() []route {
 		{
 			path:     "/readyz",
 			summary:  "Check readiness: returns 503 with the failing health checks, if any.",
-			endpoint: jsonEndpoint(s, readiness),
+			endpoint: jsonEndpoint(s, s.readiness),
 		},
 		{
 			path:     "/v1/checks",

@@ -31,9 +31,9 @@ type Readiness struct {
 	Problems []health.Check `json:"problems"` // the failing checks
 }
 
-func readiness(_ context.Context, n Checker, _ *request) (Readiness, error) {
+func (s *Server) readiness(_ context.Context, n Checker, _ *request) (Readiness, error) {
 	problems := n.Ready()
-	if left, hasLeft := departure(n); hasLeft {
+	if left, hasLeft := s.departure.of(n); hasLeft {
 		problems = append([]health.Check{leftProblem(left)}, problems...)
 	}
 	return Readiness{Ready: len(problems) == 0, Problems: nonNil(problems)}, nil

@@ -67,7 +67,7 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request, q query) er
 	if err != nil {
 		return err
 	}
-	if isPastLastPrice(node) {
+	if s.hasLeft() {
 		return errLeft
 	}
 	if !conns.Reserve(r.Context()) {
@@ -85,7 +85,7 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request, q query) er
 	}
 	s.streams.open.Inc()
 	defer s.streams.open.Dec()
-	err = s.streams.sendEvents(w, r, node, q.selects)
+	err = s.sendEvents(w, r, node.Feed(), q.selects)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		s.streams.dropped.Inc()
 	}
@@ -109,14 +109,14 @@ func askToReconnect(w http.ResponseWriter, reason string) {
 
 // sendEvents streams the selected pairs' events until the client disconnects, a write fails, the server stops, or
 // the node has left the network and sent its last prices.
-func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, node Node, selects func(price.Pair) bool) error {
+func (s *Server) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed, selects func(price.Pair) bool) error {
 	control := http.NewResponseController(w)
 	_ = control.SetReadDeadline(time.Time{}) // a stream outlives readTimeout
 	ticker := time.NewTicker(keepAlive)
 	defer ticker.Stop()
 	leftCheck := time.NewTicker(leftCheckPeriod)
 	defer leftCheck.Stop()
-	feed, isEnding := node.Feed(), false
+	isEnding := false
 
 	// Get the position before enabling the feed, so that the client receives every event the feed records.
 	next := feed.numberAfter(r.Header.Get("Last-Event-ID"))
@@ -153,14 +153,14 @@ func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, node Node, 
 		select {
 		case <-r.Context().Done():
 			return nil
-		case <-s.ended:
+		case <-s.streams.ended:
 			// The previous deadline may have expired, and net/http still has to write the end of the
 			// response.
 			return control.SetWriteDeadline(time.Now().Add(batchTimeout))
 		case <-ticker.C:
 			notice = feed.idLine(next-1) + "\n"
 		case <-leftCheck.C:
-			isEnding = isPastLastPrice(node)
+			isEnding = s.hasLeft()
 		case <-added:
 		}
 	}

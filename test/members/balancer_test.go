@@ -4,6 +4,7 @@ package members_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -17,9 +18,11 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
+	gossipnode "github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/client"
 	"github.com/gossip-price/gossip-price/test/cluster"
+	"github.com/gossip-price/gossip-price/test/forge"
 	"github.com/gossip-price/gossip-price/test/message"
 )
 
@@ -93,30 +96,38 @@ func balancedReaders(t *testing.T, url, roster string) map[string]func(ctx conte
 	}
 }
 
-func TestReadersBehindABalancerMoveOnFromAFormerMember(t *testing.T) {
-	t.Parallel()
-	const (
-		round = 3 * time.Second
-		// The former member hears the network for GP_CLOCKSKEW longer, so only a later round proves a move.
-		outOfReach = 4 * round
-		patience   = 30 * time.Second
-	)
-	c := cluster.New(t, 3, 2)
-	left := time.Now().Add(30 * time.Second).Truncate(round)
-	roster := fmt.Sprintf("quorum=2\n%s until=%s\n%s\n%s\n", c.Roster[0], global.RFC3339(left), c.Roster[1], c.Roster[2])
+const (
+	leavingRound = 3 * time.Second
+	// A former member hears the network for GP_CLOCKSKEW longer, so only a later round proves that prices still flow.
+	outOfReach      = 4 * leavingRound
+	leavingPatience = 30 * time.Second
+)
+
+// startLeaving starts a cluster whose first member leaves soon. It returns when that happens, and the roster.
+func startLeaving(t *testing.T, c *cluster.Cluster) (left time.Time, roster string) {
+	t.Helper()
+	left = time.Now().Add(30 * time.Second).Truncate(leavingRound)
+	roster = fmt.Sprintf("quorum=2\n%s until=%s\n%s\n%s\n", c.Roster[0], global.RFC3339(left), c.Roster[1], c.Roster[2])
 	file := filepath.Join(t.TempDir(), "roster.txt")
 	must(t, os.WriteFile(file, []byte(roster), 0o600))
-	c.Settings = append(c.Settings, "GP_SIGNERS="+file, fmt.Sprint("GP_FETCHPRICEINTERVAL=", round),
+	c.Settings = append(c.Settings, "GP_SIGNERS="+file, fmt.Sprint("GP_FETCHPRICEINTERVAL=", leavingRound),
 		"GP_SETTLEPERIOD=1s", "GP_FLUSHINTERVAL=1s")
 	c.StartAll()
-	former := c.Nodes[1]
 	cluster.Eventually(t, time.Until(left), "the member is ready, and has a price", func() bool {
-		_, ready := former.Get("/readyz")
-		_, hasPrice := former.Get("/v1/prices/latest")
+		_, ready := c.Nodes[1].Get("/readyz")
+		_, hasPrice := c.Nodes[1].Get("/v1/prices/latest")
 		return ready && hasPrice
 	})
+	return left, roster
+}
 
-	ctx, cancel := context.WithDeadline(t.Context(), left.Add(outOfReach+patience))
+func TestReadersBehindABalancerMoveOnFromAFormerMember(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t, 3, 2)
+	left, roster := startLeaving(t, c)
+	former := c.Nodes[1]
+
+	ctx, cancel := context.WithDeadline(t.Context(), left.Add(outOfReach+leavingPatience))
 	defer cancel()
 	var reading sync.WaitGroup
 	for name, read := range balancedReaders(t, balance(t, former, c.Nodes[2]), roster) {
@@ -147,5 +158,30 @@ func TestReadersBehindABalancerMoveOnFromAFormerMember(t *testing.T) {
 	must(t, err)
 	if message.Mentions(string(log), "not ready") || message.Mentions(string(log), "WARN…/v1/stream") {
 		t.Errorf("the former member's log has a warning about its readiness or streams, want none:\n%s", log)
+	}
+}
+
+func TestFormerMemberInAllowedPeersStaysReady(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t, 3, 2)
+	id, err := gossipnode.PeerID(forge.Keys(t, 4)[1]) // the key of c.Nodes[1]
+	must(t, err)
+	c.Settings = append(c.Settings, fmt.Sprint("GP_ALLOWEDPEERS=", id))
+	left, _ := startLeaving(t, c)
+	former := c.Nodes[1]
+	ctx, cancel := context.WithDeadline(t.Context(), left.Add(outOfReach+leavingPatience))
+	defer cancel()
+	caughtUp := errors.New("caught up")
+	err = api.NewClient(former.URL).Follow(ctx, nil, func(row consensus.Row) error {
+		if row.RoundTime.Before(left.Add(outOfReach)) {
+			return nil
+		}
+		return caughtUp
+	})
+	if !errors.Is(err, caughtUp) {
+		t.Errorf("the stream ended with %v, want prices from after the member left", err)
+	}
+	if body, ready := former.Get("/readyz"); !ready {
+		t.Errorf("/readyz = %s, want ready", body)
 	}
 }
