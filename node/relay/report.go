@@ -55,7 +55,7 @@ func (r *Relay) checkNodes() health.Check {
 
 func (r *Relay) checkChain() health.Check {
 	check := health.Check{Name: "chain", State: health.OK, Detail: "the contract is up to date"}
-	v, rejections, silent := r.assessContract(), r.describeRejections(), r.silentPairs()
+	v, rejections, missed := r.assessContract(), r.describeRejections(), r.pairsWhere(r.isMissed)
 	if rejections != "" { // the contract was only compared with the valid prices
 		check.Detail = "the contract may be out of date"
 	}
@@ -71,8 +71,8 @@ func (r *Relay) checkChain() health.Check {
 		check.Detail += "; this relay's last attempt failed: " + v.err.Error()
 	case rejections != "":
 		check.State, check.Meaning = health.Warning, "This relay can't push the rejected prices, so updates may be late."
-	case len(silent) > 0:
-		check.State, check.Detail = health.Warning, "the nodes have stopped sending "+health.Named(silent, ", ")
+	case len(missed) > 0:
+		check.State, check.Detail = health.Warning, "the nodes have stopped sending "+health.Named(missed, ", ")
 		check.Meaning = "The contract's price no longer follows the market."
 		check.Remedy = silenceRemedy
 	}

@@ -24,18 +24,23 @@ type latePair struct {
 	unexplained bool      // they no longer do
 }
 
-// isSilent reports whether the nodes should have sent a newer price for a pair by now, and have given no reason,
-// such as a halt. The contract's price may still be within GP_RELAYHEARTBEAT, but it no longer follows the market.
-func (r *Relay) isSilent(pair price.Pair) bool {
-	s := r.snapshot()
-	late := s.late[pair]
+// isMissed reports whether the relay has waited too long for a pair's next price, and knows of no halt. The contract's
+// price may still be within GP_RELAYHEARTBEAT, but it no longer follows the market. The chain check warns about it.
+func (r *Relay) isMissed(pair price.Pair) bool {
+	s, round := r.snapshot(), r.newestRound(pair)
 	limit := r.usualSilence(&s) + 2*haltInterval // gives a new halt time to reach the relay
-	return late.unexplained && late.round.Equal(r.newestRound(pair)) &&
-		time.Since(late.round) > limit && time.Since(s.haltedAt[pair]) > limit
+	return !round.IsZero() && time.Since(round) > limit && time.Since(s.haltedAt[pair]) > limit
 }
 
-func (r *Relay) silentPairs() []price.Pair {
-	return slices.DeleteFunc(slices.Clone(r.Pairs), func(pair price.Pair) bool { return !r.isSilent(pair) })
+// isSilent reports whether a pair is missed, and the nodes don't confirm that it is only quiet. That raises an alert.
+func (r *Relay) isSilent(pair price.Pair) bool {
+	late := r.snapshot().late[pair]
+	return r.isMissed(pair) && late.unexplained && late.round.Equal(r.newestRound(pair))
+}
+
+// pairsWhere returns the relay's pairs that meet a condition.
+func (r *Relay) pairsWhere(condition func(price.Pair) bool) []price.Pair {
+	return slices.DeleteFunc(slices.Clone(r.Pairs), func(pair price.Pair) bool { return !condition(pair) })
 }
 
 // newestRound returns the round of the newest price that the nodes have sent for a pair, or zero if there is none.
@@ -126,7 +131,7 @@ func isConfirmed(responses []*api.Pairs, pair price.Pair, round time.Time) bool 
 // reportSilence logs that pairs are silent, subject to throttling, and when none is any longer.
 func (r *Relay) reportSilence() {
 	logged := &r.reported
-	silent := health.Named(r.silentPairs(), ", ")
+	silent := health.Named(r.pairsWhere(r.isSilent), ", ")
 	switch {
 	case silent != "" && logged.silences.Allow(silent, time.Now()):
 		r.Log.Warn("nodes have stopped sending prices", "pairs", silent, "remedy", silenceRemedy)

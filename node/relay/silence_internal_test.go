@@ -60,7 +60,7 @@ func TestSilenceIsLoggedAndExportedWhileTheRelayStaysReady(t *testing.T) {
 func TestOldPriceIsNotSilenceUntilTheNodesHaveBeenQueried(t *testing.T) {
 	t.Parallel()
 	r, _ := relayWithOldPrice(t)
-	if got := r.silentPairs(); len(got) > 0 {
+	if got := r.pairsWhere(r.isSilent); len(got) > 0 {
 		t.Errorf("silent pairs = %v, want none", got)
 	}
 }
@@ -98,6 +98,9 @@ func TestNodesCanExplainAPriceOlderThanMaxAge(t *testing.T) {
 			r.queryLatePairs(t.Context(), clients)
 			if got := r.isSilent("ETH-USD"); got != test.silent {
 				t.Errorf("silent = %t, want %t", got, test.silent)
+			}
+			if !r.isMissed("ETH-USD") {
+				t.Error("the chain check doesn't warn, want it to whatever the nodes say about the old price")
 			}
 		})
 	}
