@@ -21,6 +21,7 @@ import (
 type keeper struct {
 	journal       *store.Journal
 	attestations  *finality.Record
+	renewal       *finality.Renewal
 	policy        consensus.Policy
 	engine        *consensus.Engine
 	announcer     *announcer
@@ -49,6 +50,7 @@ func newKeeper(env environment, m memory, s stores, a *announcer) *keeper {
 	return &keeper{
 		journal:       s.journal,
 		attestations:  s.attestations,
+		renewal:       m.renewal,
 		policy:        env.policy,
 		rosterChanged: m.rosterChanged,
 		wakeSigner:    m.engineChanged,
@@ -187,6 +189,7 @@ func (k *keeper) closePairs(kept []*consensus.Certificate) {
 		k.engine.Certified(c)
 		k.attestations.Kept(c)
 	}
+	k.renewal.Kept(kept)
 }
 
 // recordFault records the result of the last write, and logs when writes start failing or recover.

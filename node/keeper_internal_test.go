@@ -29,14 +29,14 @@ func newTestKeeper(t *testing.T, network *storetest.Network) testKeeper {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = journal.Close() })
-	memory, err := restoreMemory(t.Context(), env, journal, nil)
+	s := stores{journal: journal, attestations: finality.Open(env.policy, filepath.Join(t.TempDir(), "unsettled.json"), env.now)}
+	memory, err := restoreMemory(t.Context(), env, s, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	announced := make(chan *consensus.Certificate, 2*maxQueued)
 	announcer := newAnnouncer(env, memory, func(e Event) { announced <- e.Certificate })
-	attestations := finality.Open(env.policy, filepath.Join(t.TempDir(), "unsettled.json"), env.now)
-	return testKeeper{newKeeper(env, memory, stores{journal: journal, attestations: attestations}, announcer), announced}
+	return testKeeper{newKeeper(env, memory, s, announcer), announced}
 }
 
 // A certificate that is complete at shutdown is still written, and the journal is not reported as faulty.

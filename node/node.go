@@ -125,7 +125,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	if err != nil {
 		return nil, err
 	}
-	memory, err := restoreMemory(ctx, env, stores.journal, parts.Metrics)
+	memory, err := restoreMemory(ctx, env, stores, parts.Metrics)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/internal/catchup"
+	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/node/internal/logattr"
 )
@@ -22,6 +23,7 @@ type observer struct {
 	source        Source // a source.Market, unless Parts.Source is set
 	engine        *consensus.Engine
 	engineChanged chan struct{} // wakes the signer
+	renewal       *finality.Renewal
 	history       *history.History
 	gauge         *load.Gauge
 	loadControl   *loadControl
@@ -31,6 +33,8 @@ type observer struct {
 
 	// firstRound is the round in which the node started.
 	firstRound consensus.Round
+	// renewing lists the pairs to observe in the current attempt even if they are quiet (rule 7.7).
+	renewing []price.Pair
 	// untested lists the pairs for which the sources have given no usable response since the node started.
 	// Readiness depends on them, so they are tested even if they are signed, until a new round fetches all pairs.
 	untested []price.Pair
@@ -54,6 +58,7 @@ func newObserver(env environment, m memory, l *link, source Source, c *loadContr
 		source:        source,
 		engine:        m.engine,
 		engineChanged: m.engineChanged,
+		renewal:       m.renewal,
 		history:       m.history,
 		gauge:         m.gauge,
 		loadControl:   c,
@@ -72,12 +77,14 @@ func (o *observer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		attempt := o.currentAttempt()
 		deadline := o.fetchDeadline(attempt)
+		o.renewing = o.renewal.ToRetry(attempt, o.syncer.Evidence)
 		if attempt.Number > 0 || justStarted {
 			o.requestCertificates(ctx, attempt)
 		}
 		o.loadControl.beginAttempt()
 		fetch := o.observe(ctx, attempt, deadline, justStarted)
 		o.waitForEnd(ctx, attempt)
+		o.renewal.EndIfOver(o.now())
 		o.loadControl.endAttempt(attempt, fetch)
 		justStarted = false
 	}
@@ -120,13 +127,16 @@ func (o *observer) requestCertificates(ctx context.Context, attempt consensus.At
 	o.syncer.FetchRound(ctx, attempt.Round)
 }
 
-// toObserve returns the open pairs, except those that were found to be halted in this round (rule 4.1).
+// toObserve returns the open pairs that may be due or are being renewed, except those that were found to be halted in
+// this round (rule 4.1).
 func (o *observer) toObserve(attempt consensus.Attempt) []price.Pair {
 	settled := map[price.Pair]bool{}
 	for _, halt := range o.history.Halts() {
 		settled[halt.Pair] = halt.Round == attempt.Round
 	}
-	return slices.DeleteFunc(o.engine.ToObserve(attempt), func(pair price.Pair) bool { return settled[pair] })
+	open := append(o.engine.ToObserve(attempt), o.renewing...)
+	slices.Sort(open)
+	return slices.DeleteFunc(slices.Compact(open), func(pair price.Pair) bool { return settled[pair] })
 }
 
 // observe fetches the open pairs and publishes their prices. It returns nil if there was nothing to fetch, or
@@ -200,6 +210,9 @@ func (o *observer) publish(ctx context.Context, fetch fetchResult) error {
 	defer o.beginWork(o.gauge)()
 	quotes := fetch.toPublish()
 	log := o.log.With("round_time", logattr.RoundTime(fetch.attempt.Round))
+	if len(quotes) > 0 && o.isObserver(fetch.attempt) {
+		o.renewal.Begin(fetch.attempt) // first, because the signer may propose as soon as the engine has the prices
+	}
 	signed, err := o.engine.Observe(o.now(), firstArrival(quotes), fetch.attempt, quotes)
 	if signed == nil { // also without prices, after the attempt, or if this node isn't a member yet
 		return err
@@ -218,8 +231,11 @@ func (o *observer) publish(ctx context.Context, fetch fetchResult) error {
 // signs nothing, but fetching lets its health checks verify its sources before it joins. A former member
 // keeps fetching during a halt, because only a fetch can end it.
 func (o *observer) needsPrices(attempt consensus.Attempt) bool {
-	isObserver := o.policy.Open() || slices.Contains(o.policy.Observers(attempt), o.Address())
-	return isObserver || o.policy.JoinRound(o.Address(), o.now()) != 0 || len(o.history.Halts()) > 0
+	return o.isObserver(attempt) || o.policy.JoinRound(o.Address(), o.now()) != 0 || len(o.history.Halts()) > 0
+}
+
+func (o *observer) isObserver(attempt consensus.Attempt) bool {
+	return o.policy.Open() || slices.Contains(o.policy.Observers(attempt), o.Address())
 }
 
 // firstArrival returns the observation's timestamp, which is when the first price arrived (rule 4.1).

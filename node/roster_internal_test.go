@@ -101,7 +101,7 @@ func TestRosterChangeDuringWriteWakesReconciler(t *testing.T) {
 	env := testEnvironment(t, network)
 	env.policy.Dated = raised
 	env.now = writeRound.Start
-	restored, err := restoreMemory(t.Context(), env, k.journal, nil)
+	restored, err := restoreMemory(t.Context(), env, stores{journal: k.journal, attestations: k.attestations}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/node/internal/logattr"
@@ -19,6 +20,7 @@ type signer struct {
 	environment
 	engine        *consensus.Engine
 	engineChanged <-chan struct{} // signaled after this node's observation and after each accepted message
+	renewal       *finality.Renewal
 	gauge         *load.Gauge
 	forwarding    *forwarding.Gate
 	loadControl   *loadControl
@@ -32,6 +34,7 @@ func newSigner(env environment, m memory, l *link, k *keeper, c *loadControl, a 
 		environment:   env,
 		engine:        m.engine,
 		engineChanged: m.engineChanged,
+		renewal:       m.renewal,
 		gauge:         m.gauge,
 		forwarding:    m.forwarding,
 		loadControl:   c,
@@ -60,6 +63,7 @@ func (s *signer) step(ctx context.Context) (idle time.Duration) {
 	defer s.beginWork(s.gauge)()
 	now := s.now()
 	writable := s.keeper.Err() == nil // co-sign only while the journal is writable (rule 4.10)
+	s.renewal.EndIfOver(now)
 	step, err := s.engine.Step(now, writable)
 	if err != nil {
 		s.log.Error("failed to sign", "round_time", logattr.RoundTime(s.policy.RoundAt(now)), "err", err)

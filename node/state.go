@@ -35,6 +35,7 @@ type stores struct {
 // memory is the in-memory state that a node's components share. Each field is safe for concurrent use.
 type memory struct {
 	engine        *consensus.Engine
+	renewal       *finality.Renewal
 	engineChanged chan struct{} // capacity 1; wakes the signer
 	rosterChanged chan struct{} // capacity 1; wakes the reconciler
 	gauge         *load.Gauge
@@ -89,10 +90,8 @@ func openAttestations(env environment, opened *closer) *finality.Record {
 }
 
 // restoreMemory creates the in-memory state and seeds it with the journal's latest certificates.
-func restoreMemory(
-	ctx context.Context, env environment, journal *store.Journal, registerer prometheus.Registerer,
-) (memory, error) {
-	last, err := lastCertificates(ctx, env, journal)
+func restoreMemory(ctx context.Context, env environment, s stores, registerer prometheus.Registerer) (memory, error) {
+	last, err := lastCertificates(ctx, env, s.journal)
 	if err != nil {
 		return memory{}, err
 	}
@@ -110,6 +109,7 @@ func restoreMemory(
 		feed:          api.NewFeed(env.now(), lastFetch.isReplay),
 		metrics:       newMetrics(env, registerer),
 	}
+	var certificates []*consensus.Certificate
 	for _, kept := range last {
 		m.restored = max(m.restored, kept.Round)
 		if !rosterhistory.StillCounts(&env.policy, kept.Certificate) {
@@ -118,7 +118,9 @@ func restoreMemory(
 		m.engine.Certified(kept.Certificate)
 		m.history.Certified([]*consensus.Certificate{kept.Certificate})
 		m.history.Stored(storedPrices(kept))
+		certificates = append(certificates, kept.Certificate)
 	}
+	m.renewal = finality.NewRenewal(m.engine, env.Address(), s.attestations, certificates)
 	return m, nil
 }
 

@@ -24,7 +24,7 @@ type settlement struct {
 	moves []consensus.Round // set before a round begins, and read while the test's goroutine sleeps
 }
 
-func newSettlement(n *simulation.Network) *settlement {
+func newSettlement(n *simulation.Network, changes ...func(*simulation.Network)) *settlement {
 	s := &settlement{Network: n}
 	n.Log = slog.LevelError
 	n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = 15*time.Second, 5_000
@@ -35,6 +35,9 @@ func newSettlement(n *simulation.Network) *settlement {
 	}
 	for _, member := range n.Nodes[1:] {
 		member.UseOwnDatabase()
+	}
+	for _, change := range changes {
+		change(n)
 	}
 	n.StartAll()
 	simulation.Pass(40 * time.Second)

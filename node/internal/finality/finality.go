@@ -34,6 +34,14 @@ func (s Statement) HasUnsettled(rounds Span) bool {
 	return slices.ContainsFunc(s.Unsettled, rounds.overlaps)
 }
 
+// lastUnknown returns the last round in which the member doesn't know what it attested to, or 0.
+func (s Statement) lastUnknown() consensus.Round {
+	if len(s.Unsettled) == 0 || s.Unsettled[0].First != 0 {
+		return 0
+	}
+	return s.Unsettled[0].Last
+}
+
 // SettledSince returns spans with all rounds that were unsettled in an earlier statement, and aren't any more. The
 // member may have obtained certificates for them.
 func (s Statement) SettledSince(earlier Statement) (settled []Span) {

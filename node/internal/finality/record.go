@@ -26,6 +26,8 @@ type Record struct {
 	policy consensus.Policy
 	path   string
 	now    func() time.Time
+	// wasMissing is set if Open found no usable file.
+	wasMissing bool
 
 	mu    sync.Mutex // guards state
 	state state
@@ -47,7 +49,7 @@ func Open(policy consensus.Policy, path string, now func() time.Time) *Record {
 	r := &Record{policy: policy, path: path, now: now}
 	data, err := os.ReadFile(path)
 	if err != nil || removeDurably(path) != nil || json.Unmarshal(data, &r.state) != nil {
-		r.state = state{Since: policy.RoundAt(now()) + 1}
+		r.state, r.wasMissing = state{Since: policy.RoundAt(now()) + 1}, true
 	}
 	r.limit()
 	return r
