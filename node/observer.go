@@ -84,7 +84,6 @@ func (o *observer) Run(ctx context.Context) {
 		o.loadControl.beginAttempt()
 		fetch := o.observe(ctx, attempt, deadline, justStarted)
 		o.waitForEnd(ctx, attempt)
-		o.renewal.EndIfOver(o.now())
 		o.loadControl.endAttempt(attempt, fetch)
 		justStarted = false
 	}
@@ -210,9 +209,6 @@ func (o *observer) publish(ctx context.Context, fetch fetchResult) error {
 	defer o.beginWork(o.gauge)()
 	quotes := fetch.toPublish()
 	log := o.log.With("round_time", logattr.RoundTime(fetch.attempt.Round))
-	if len(quotes) > 0 && o.isObserver(fetch.attempt) {
-		o.renewal.Begin(fetch.attempt) // first, because the signer may propose as soon as the engine has the prices
-	}
 	signed, err := o.engine.Observe(o.now(), firstArrival(quotes), fetch.attempt, quotes)
 	if signed == nil { // also without prices, after the attempt, or if this node isn't a member yet
 		return err
@@ -231,11 +227,8 @@ func (o *observer) publish(ctx context.Context, fetch fetchResult) error {
 // signs nothing, but fetching lets its health checks verify its sources before it joins. A former member
 // keeps fetching during a halt, because only a fetch can end it.
 func (o *observer) needsPrices(attempt consensus.Attempt) bool {
-	return o.isObserver(attempt) || o.policy.JoinRound(o.Address(), o.now()) != 0 || len(o.history.Halts()) > 0
-}
-
-func (o *observer) isObserver(attempt consensus.Attempt) bool {
-	return o.policy.Open() || slices.Contains(o.policy.Observers(attempt), o.Address())
+	isObserver := o.policy.Open() || slices.Contains(o.policy.Observers(attempt), o.Address())
+	return isObserver || o.policy.JoinRound(o.Address(), o.now()) != 0 || len(o.history.Halts()) > 0
 }
 
 // firstArrival returns the observation's timestamp, which is when the first price arrived (rule 4.1).

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 	"github.com/gossip-price/gossip-price/node/internal/load"
@@ -18,9 +17,8 @@ import (
 // ReceiveAttestation as topic validators, and each accepted message wakes the signer.
 type signer struct {
 	environment
-	engine        *consensus.Engine
-	engineChanged <-chan struct{} // signaled after this node's observation and after each accepted message
-	renewal       *finality.Renewal
+	renewal       *finality.Renewal // steps the engine
+	engineChanged <-chan struct{}   // signaled after this node's observation and after each accepted message
 	gauge         *load.Gauge
 	forwarding    *forwarding.Gate
 	loadControl   *loadControl
@@ -32,9 +30,8 @@ type signer struct {
 func newSigner(env environment, m memory, l *link, k *keeper, c *loadControl, a *announcer) *signer {
 	return &signer{
 		environment:   env,
-		engine:        m.engine,
-		engineChanged: m.engineChanged,
 		renewal:       m.renewal,
+		engineChanged: m.engineChanged,
 		gauge:         m.gauge,
 		forwarding:    m.forwarding,
 		loadControl:   c,
@@ -63,8 +60,7 @@ func (s *signer) step(ctx context.Context) (idle time.Duration) {
 	defer s.beginWork(s.gauge)()
 	now := s.now()
 	writable := s.keeper.Err() == nil // co-sign only while the journal is writable (rule 4.10)
-	s.renewal.EndIfOver(now)
-	step, err := s.engine.Step(now, writable)
+	step, err := s.renewal.Step(now, writable)
 	if err != nil {
 		s.log.Error("failed to sign", "round_time", logattr.RoundTime(s.policy.RoundAt(now)), "err", err)
 	}

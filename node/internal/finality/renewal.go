@@ -11,37 +11,42 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 )
 
-// Renewal gets each pair signed once more after an unclean start (rule 7.7). It is safe for concurrent use.
+// Renewal gets each pair signed once more after an unclean start, so that new trades can become final while a member
+// is down (rule 7.7). It is safe for concurrent use.
 //
-// A price is final only if the rounds since its own are settled, and the node can't vouch for those up to its start.
-// A newer price makes them irrelevant. A pair without a certificate is due, so Renewal makes the engine forget the
-// outdated ones. It restores them before the engine judges the attempt, because the other members see no need for a
-// price, and nothing is wrong if none is signed.
+// For example, a pair's last price is from 12:00, and one of four members is down. The other three crash, and restart
+// at 12:34, in the round of 12:30. They don't know what they attested to up to that round, so they can't rule out that
+// the fourth has a later price. The certificate of 12:00 is outdated: it can't settle a trade at 12:45. A certificate
+// of 12:30 can, because the three know what they have attested to since.
+//
+// Step makes this node propose that price. ToRetry makes the other members observe again, so that they can co-sign it.
 type Renewal struct {
-	engine   *consensus.Engine
-	policy   consensus.Policy
-	self     signing.Address
-	isNeeded bool            // never without a threshold, or in an open network, which ignores unsettled rounds
-	before   consensus.Round // the certificates of earlier rounds are outdated
+	engine  *consensus.Engine
+	policy  consensus.Policy
+	self    signing.Address
+	applies bool            // the network has a deviation threshold and a roster
+	before  consensus.Round // the certificates of earlier rounds are outdated
 
-	mu       sync.Mutex                            // guards the fields below
-	hasRun   bool                                  // the node ran before its record begins
-	newest   map[price.Pair]consensus.Round        // the round of each pair's newest certificate
-	outdated map[price.Pair]*consensus.Certificate // that certificate, while it is outdated
-	active   *consensus.Attempt                    // the attempt for which the engine has forgotten them, or nil
+	mu        sync.Mutex                            // guards the fields below; never held while signing
+	isUnclean bool                                  // the node ran before its record begins
+	newest    map[price.Pair]consensus.Round        // the round of each configured pair's newest certificate, or 0
+	outdated  map[price.Pair]*consensus.Certificate // that certificate, while it is outdated
 }
 
 // NewRenewal returns a Renewal for an engine that has been given the restored certificates from the journal.
 func NewRenewal(engine *consensus.Engine, self signing.Address, record *Record, restored []*consensus.Certificate) *Renewal {
 	r := &Renewal{
-		engine:   engine,
-		policy:   record.policy,
-		self:     self,
-		isNeeded: record.policy.DeviationThreshold > 0 && !record.policy.Open(),
-		before:   record.Statement(nil).lastUnknown(),
-		hasRun:   record.wasMissing && len(restored) > 0,
-		newest:   map[price.Pair]consensus.Round{},
-		outdated: map[price.Pair]*consensus.Certificate{},
+		engine:    engine,
+		policy:    record.policy,
+		self:      self,
+		applies:   record.policy.DeviationThreshold > 0 && !record.policy.Open(),
+		before:    record.Statement(nil).lastUnknown(),
+		isUnclean: record.wasMissing && len(restored) > 0,
+		newest:    map[price.Pair]consensus.Round{},
+		outdated:  map[price.Pair]*consensus.Certificate{},
+	}
+	for _, pair := range r.policy.Pairs {
+		r.newest[pair] = 0
 	}
 	r.Kept(restored)
 	return r
@@ -49,7 +54,7 @@ func NewRenewal(engine *consensus.Engine, self signing.Address, record *Record, 
 
 // Kept takes note of certificates that the engine has just been given.
 func (r *Renewal) Kept(list []*consensus.Certificate) {
-	if !r.isNeeded {
+	if !r.applies {
 		return
 	}
 	r.mu.Lock()
@@ -58,13 +63,10 @@ func (r *Renewal) Kept(list []*consensus.Certificate) {
 	for _, c := range list {
 		isOutdated := c.Round < r.before
 		if isOutdated && slices.ContainsFunc(c.Observations, isOwn) { // a lost data directory, not a first start
-			r.hasRun = true
-		}
-		if isOutdated && r.active != nil { // the engine would take it for the last price
-			r.engine.Forget(c)
+			r.isUnclean = true
 		}
 		for _, pair := range c.Pairs {
-			if c.Round <= r.newest[pair] {
+			if newest, isConfigured := r.newest[pair]; !isConfigured || c.Round <= newest {
 				continue
 			}
 			r.newest[pair] = c.Round
@@ -76,77 +78,93 @@ func (r *Renewal) Kept(list []*consensus.Certificate) {
 	}
 }
 
-// Begin makes the engine propose the pairs with an outdated certificate in an attempt.
-func (r *Renewal) Begin(a consensus.Attempt) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.hasRun || a.Round < r.before { // the clock was set back, so a new certificate would be outdated too
-		return
+// Step is Engine.Step, except that the node also proposes its outdated pairs. A pair without a certificate is due, so
+// Step hides their certificates from the engine until it returns.
+//
+// The engine first decides which pairs were quiet, so a renewal that fails isn't a missed price. If the next attempt
+// begins during the call, the node may observe those pairs once more, which is harmless.
+func (r *Renewal) Step(now time.Time, writable bool) (consensus.Step, error) {
+	outdated := r.toHide(now)
+	if len(outdated) == 0 {
+		return r.engine.Step(now, writable)
 	}
-	if len(r.outdated) > 0 {
-		r.finishAttemptsBefore(a)
-	}
-	r.active = &a
-	for c := range r.outdatedSet() {
+	r.recordQuietPairs(now)
+	for c := range outdated {
 		r.engine.Forget(c)
 	}
+	step, err := r.engine.Step(now, writable)
+	for c := range outdated {
+		if rosterhistory.StillCounts(&r.policy, c) {
+			r.engine.Certified(c)
+		}
+	}
+	return step, err
 }
 
-// finishAttemptsBefore makes the engine record the quiet pairs of earlier attempts while it knows their last prices.
-// After a fast fetch, the signer may not have done that yet.
-func (r *Renewal) finishAttemptsBefore(a consensus.Attempt) {
+// toHide returns the set of outdated certificates, if this node should replace them now.
+func (r *Renewal) toHide(now time.Time) map[*consensus.Certificate]bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	round := r.policy.RoundAt(now)
+	if !r.isUnclean || round < r.before { // with the clock set back, a new one would be outdated too
+		return nil
+	}
+	set := map[*consensus.Certificate]bool{}
+	for _, c := range r.outdated {
+		// An older price is due anyway. Hiding it would slow down every step while its pair is halted.
+		if round.Start().Sub(c.Round.Start()) < r.policy.Heartbeat {
+			set[c] = true
+		}
+	}
+	return set
+}
+
+// recordQuietPairs makes the engine decide which pairs were quiet in the attempts that have ended, so that Engine.Step
+// doesn't. Engine.ToObserve does that for the attempts that precede its argument.
+func (r *Renewal) recordQuietPairs(now time.Time) {
 	for _, s := range r.engine.Attempts() {
-		if s.Round < a.Round || s.Round == a.Round && s.Number < a.Number {
+		if _, end, _ := r.policy.Times(s.Attempt); !now.Before(end) {
 			r.engine.ToObserve(consensus.Attempt{Round: s.Round, Number: s.Number + 1})
 		}
 	}
 }
 
-// EndIfOver undoes Begin once its attempt is over. Call it before the engine can record that attempt's quiet pairs.
-func (r *Renewal) EndIfOver(now time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.active == nil || *r.active == r.policy.AttemptAt(now) {
-		return
-	}
-	r.active = nil
-	for c := range r.outdatedSet() {
-		if rosterhistory.StillCounts(&r.policy, c) {
-			r.engine.Certified(c)
-		}
-	}
-}
-
-func (r *Renewal) outdatedSet() map[*consensus.Certificate]bool {
-	set := map[*consensus.Certificate]bool{}
-	for _, c := range r.outdated {
-		set[c] = true
-	}
-	return set
-}
-
-// ToRetry returns the pairs to observe in an attempt even if they are quiet, in no order: those that a member may have
-// wanted to renew in the round's previous attempt, if that had too few observations.
+// ToRetry returns the pairs to observe in an attempt even if they are quiet, in no order. Call it when the attempt
+// begins, because the engine soon drops the previous one.
+//
+// A member that restarts in the middle of a round observes alone, because the others have found the pairs quiet. So if
+// the previous attempt had too few observations, all members observe the pairs that are outdated for its observers.
 func (r *Renewal) ToRetry(a consensus.Attempt, evidence func() Evidence) (pairs []price.Pair) {
-	if !r.isNeeded {
+	if !r.applies {
 		return nil
 	}
-	attempts := r.engine.Attempts()
-	i := slices.IndexFunc(attempts, func(s consensus.AttemptState) bool { return s.Round == a.Round && s.Number+1 == a.Number })
-	if i < 0 || len(attempts[i].Observations) >= r.policy.In(a.Round).Quorum {
+	previous := r.observationsBefore(a)
+	if len(previous) == 0 || len(previous) >= r.policy.In(a.Round).Quorum {
 		return nil
 	}
 	witnesses := evidence().Witnesses
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, o := range attempts[i].Observations {
-		unknown := witnesses[o.Observer].lastUnknown()
+	for _, o := range previous {
+		lastUnknown := witnesses[o.Observer].lastUnknown()
+		if a.Round < lastUnknown { // a price wouldn't help, as with a release that makes no statement
+			continue
+		}
 		for _, pair := range o.Pairs {
-			_, isConfigured := slices.BinarySearch(r.policy.Pairs, pair)
-			if isConfigured && r.newest[pair] < unknown && unknown <= a.Round { // or else a price wouldn't help
+			if newest, isConfigured := r.newest[pair]; isConfigured && newest < lastUnknown {
 				pairs = append(pairs, pair)
 			}
 		}
 	}
 	return pairs
+}
+
+// observationsBefore returns the observations of the previous attempt in the same round, if there is one.
+func (r *Renewal) observationsBefore(a consensus.Attempt) []*consensus.Observation {
+	for _, s := range r.engine.Attempts() {
+		if s.Round == a.Round && s.Number+1 == a.Number {
+			return s.Observations
+		}
+	}
+	return nil
 }
