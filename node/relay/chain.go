@@ -46,7 +46,7 @@ func DialCaller(ctx context.Context, url string) (bind.ContractCaller, error) {
 		}
 		return evmrpc.New(connection), nil
 	}
-	timeout := callTimeout
+	timeout := providerTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = time.Until(deadline) / 3
 	}
@@ -63,7 +63,7 @@ func DialCaller(ctx context.Context, url string) (bind.ContractCaller, error) {
 // dial returns a relay's connection to the provider or providers in a value of GP_RELAYRPC.
 func dial(ctx context.Context, rpc string) (evmrpc.Connection, error) {
 	if urls := splitRPC(rpc); len(urls) > 1 {
-		return evmrpc.DialProviders(ctx, urls, callTimeout)
+		return evmrpc.DialProviders(ctx, urls, providerTimeout)
 	}
 	return evmrpc.Dial(ctx, rpc, callTimeout)
 }

@@ -17,31 +17,49 @@ import (
 // With several RPC providers, evmrpc.Providers chooses among them. This file tells it what only the relay knows, and
 // reports its faults. With a single provider, r.chain.providers is nil.
 
-const providersRemedy = "Fix or replace that provider in GP_RELAYRPC. The relay returns to a provider once it works."
+const (
+	// providerTimeout replaces callTimeout if there are spares. A push takes about six calls in a row, so a provider that
+	// is only just faster delays a price by less than a minute.
+	providerTimeout = 10 * time.Second
+	// unminedPatience is how long each provider gets to deliver, once transactions have stopped being mined.
+	unminedPatience = time.Minute
+
+	providersRemedy = "Fix or replace that provider in GP_RELAYRPC. The relay returns to a provider once it works."
+)
 
 // openOnAnyProvider opens the contract through the first provider that lets it.
 func (r *Relay) openOnAnyProvider(ctx context.Context) error {
-	if err := r.chain.providers.Connect(ctx, r.previousChain()); err != nil {
+	providers := r.chain.providers
+	if err := providers.Connect(ctx, r.previousChain()); err != nil {
 		return err
 	}
 	for { // each pass leaves one provider fewer without a fault
-		if err := r.openContract(ctx); err == nil || !r.chain.providers.Fail(err) {
+		used := providers.InUse()
+		if err := r.openContract(ctx); err == nil || !providers.Fail(used, err) {
 			return err
 		}
 	}
 }
 
-// judgeProvider passes on what a poll has shown about its provider, beyond the outages that a single call reveals. It
-// reports whether the next poll will use a spare, and so need not back off.
-func (r *Relay) judgeProvider(before *status, pollErr error) (movedOn bool) {
-	providers, after := r.chain.providers, r.snapshot()
+func (r *Relay) providerInUse() *evmrpc.Provider {
+	if r.chain.providers == nil {
+		return nil
+	}
+	return r.chain.providers.InUse()
+}
+
+// judgeProvider passes on what a poll has shown about the provider that it began with. It reports whether the next poll
+// will use a spare, and so need not back off.
+func (r *Relay) judgeProvider(used *evmrpc.Provider, pollErr error, took time.Duration) (movedOn bool) {
+	providers, s := r.chain.providers, r.snapshot()
 	switch {
 	case providers == nil:
-	case after.readErr != nil, isUnexpectedRejection(pollErr):
-		return providers.Fail(pollErr)
-	case after.unminedErr != nil && before.unminedErr == nil:
-		return providers.Fail(errors.New("the transactions that it accepted were not mined"))
-	case after.blockAge() > evmrpc.StalledAfter:
+	case s.readErr != nil, pollErr != nil && took >= pollTimeout, isUnexpectedRejection(pollErr):
+		return providers.Fail(used, pollErr)
+	case s.unminedErr != nil && time.Since(r.blamedUnmined) > unminedPatience:
+		r.blamedUnmined = time.Now()
+		return providers.Fail(used, errors.New("the transactions that it accepted were not mined"))
+	case s.blockAge() > evmrpc.StalledAfter:
 		providers.Doubt()
 	}
 	return false
@@ -51,7 +69,7 @@ func (r *Relay) judgeProvider(before *status, pollErr error) (movedOn bool) {
 func isUnexpectedRejection(err error) bool {
 	_, byProvider := errors.AsType[evmrpc.ProviderError](err)
 	_, byContract := errors.AsType[contracts.Refusal](err)
-	return byProvider && !byContract && !errors.Is(err, sender.ErrFeeTooLow)
+	return byProvider && !byContract && !errors.Is(err, sender.ErrFeeTooLow) && !sender.IsAboutAccount(err)
 }
 
 // previousChain returns the chain on which the relay last sent a transaction, going by its spending files, or nil.

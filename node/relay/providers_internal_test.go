@@ -10,6 +10,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/relay/internal/evmrpc"
 	"github.com/gossip-price/gossip-price/test/message"
@@ -42,7 +43,7 @@ func (w *world) startWithProviders(handlers []rpcHandler, changes ...func(*Optio
 	}
 	o := r.options(changes)
 	o.RPC = strings.Join(urls, ",")
-	r.run(newRelay(o, newConcurrentChain(evmrpc.NewProviders(urls, connections))))
+	r.run(newRelay(o, newConcurrentChain(evmrpc.NewProviders(urls, connections, providerTimeout))))
 	return r
 }
 
@@ -72,10 +73,21 @@ func (r withProviders) timeToPush(usd string) (took time.Duration) {
 	return took
 }
 
-// hang makes a call time out, as the relay's HTTP client would.
+// hang responds only after the relay has given up.
 func hang(c *call) rpcResponse {
-	slow(callTimeout)(c)
+	global.Wait(c.ctx, callTimeout)
 	return respond(http.StatusGatewayTimeout, "")(c)
+}
+
+func isProbe(c *call) bool { return c.Method == "eth_chainId" || c.Method == "eth_getBlockByNumber" }
+
+func slowExceptForProbes(delay time.Duration) rpcHandler {
+	return func(c *call) rpcResponse {
+		if isProbe(c) {
+			return c.pass()
+		}
+		return slow(delay)(c)
+	}
 }
 
 // stuckAt is a node that has lost its peers at a block.
@@ -99,8 +111,9 @@ func TestPriceArrivesThroughSpareAndRelayReturns(t *testing.T) {
 	}{
 		"down":           {always(respond(http.StatusBadGateway, "<html>")), "502"},
 		"hangs":          {always(hang), ""},
-		"hangs on reads": {always(on("eth_getBalance", hang)), "504"},
-		"hangs on fees":  {always(on("eth_feeHistory", hang)), "504"},
+		"hangs on reads": {always(on("eth_getBalance", hang)), "timed out"},
+		"hangs on fees":  {always(on("eth_feeHistory", hang)), "timed out"},
+		"slow":           {always(slowExceptForProbes(17 * time.Second)), "timed out"},
 		"rate limit":     {always(on("eth_call", respond(http.StatusTooManyRequests, ""))), "429"},
 		"key revoked":    {always(respond(http.StatusUnauthorized, "unknown key "+apiKey)), "401"},
 		"cannot read":    {always(on("eth_call", reject("internal error"))), "internal error"},
@@ -144,6 +157,9 @@ func TestRelayStaysWithFirstProviderIfSpareIsNoBetter(t *testing.T) {
 		"no fee history": func(r withProviders) {
 			r.rpcs[0].set(on("eth_feeHistory", respond(http.StatusBadRequest, "unsupported method")))
 		},
+		"empty account": func(r withProviders) {
+			r.rpcs[0].set(on(sendMethod, reject("insufficient funds for gas * price + value")))
+		},
 		"outbid": func(r withProviders) { r.rpcs[0].set(on(sendMethod, reject("transaction underpriced"))) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -153,7 +169,7 @@ func TestRelayStaysWithFirstProviderIfSpareIsNoBetter(t *testing.T) {
 				change(r)
 				w.deliver("2700", r.running)
 				w.wait(15 * time.Second)
-				isMoreThanProbe := func(c *call) bool { return c.Method != "eth_chainId" && c.Method != "eth_getBlockByNumber" }
+				isMoreThanProbe := func(c *call) bool { return !isProbe(c) }
 				r.rpcs[1].mu.Lock()
 				defer r.rpcs[1].mu.Unlock()
 				if slices.ContainsFunc(r.rpcs[1].calls, isMoreThanProbe) || r.log.count(providerFault) > 0 {
@@ -228,6 +244,76 @@ func TestRelayFindsTheProviderThatRecovers(t *testing.T) {
 		w.skip(70 * time.Second)
 		if took := r.timeToPush("2700.00"); took > 15*time.Second {
 			w.t.Errorf("the price took %s, want at most 15s:\n%s", took, r.log)
+		}
+	})
+}
+
+// The spare is the last to be called, but the error that ends the poll is the first provider's.
+func TestSpareIsNotBlamedForTheFirstProvider(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startWithSpare()
+		r.rpcs[0].set(func(c *call) rpcResponse {
+			if c.Method == "eth_call" {
+				return hang(c)
+			}
+			return on("eth_getBalance", respond(http.StatusInternalServerError, "broken"))(c)
+		})
+		if took := r.timeToPush("2700.00"); took > 45*time.Second {
+			w.t.Errorf("the price took %s, want at most 45s:\n%s", took, r.log)
+		}
+		if message.Mentions(r.log.String(), "provider 2 (rpc2.test):") {
+			w.t.Errorf("the log blames the spare:\n%s", r.log)
+		}
+	})
+}
+
+func TestRelayLeavesProviderThatLosesPushesOnceTheSpareIsBack(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startWithSpare()
+		r.rpcs[0].set(on(sendMethod, lose))
+		r.rpcs[1].set(respond(http.StatusServiceUnavailable, ""))
+		w.wait(70 * time.Second)
+		for range 5 {
+			r.give(w.row("2700"))
+			w.wait(30 * time.Second)
+		}
+		r.rpcs[1].set(passThrough)
+		for range 4 {
+			r.give(w.row("2400"))
+			w.wait(30 * time.Second)
+		}
+		if got := w.latest("ETH-USD"); got != "2400.00" {
+			w.t.Errorf("the contract has %s two minutes after the spare is back, want 2400.00:\n%s", got, r.log)
+		}
+	})
+}
+
+// A new relay can only guess the chain while its first provider is down.
+func TestFirstProviderOverrulesAGuessedChain(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startWithProviders([]rpcHandler{respond(http.StatusServiceUnavailable, ""), otherChain})
+		w.wait(settle)
+		r.rpcs[0].set(passThrough)
+		w.skip(returnTime)
+		w.deliver("3000", r.running)
+		r.expectChainCheck(health.Failing, "restart…provider 2…chain 5 instead of 1337")
+		if sent := len(r.rpcs[1].sent()); sent > 0 {
+			w.t.Errorf("the relay sent %d transactions to the other chain, want none", sent)
+		}
+	})
+}
+
+func TestProviderThatIsOnlyJustFastEnoughDelaysAPriceByUnderAMinute(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startWithSpare()
+		usual := r.timeToPush("2700.00")
+		r.rpcs[0].set(slowExceptForProbes(providerTimeout - time.Second))
+		if took := r.timeToPush("2400.00"); took > usual+time.Minute {
+			w.t.Errorf("the price took %s, want at most a minute more than the usual %s:\n%s", took, usual, r.log)
 		}
 	})
 }

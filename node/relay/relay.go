@@ -93,6 +93,8 @@ type Relay struct {
 	nonce    uint64                     // as of the last poll
 	hiddenIn *big.Int                   // the last block in which withoutHidden found a new price
 
+	blamedUnmined time.Time // when judgeProvider last blamed a provider for transactions that weren't mined
+
 	reported reported // belongs to the reporter
 }
 
@@ -176,7 +178,7 @@ func (r *Relay) openContract(ctx context.Context) error {
 func (r *Relay) pollLoop(ctx context.Context) {
 	failures := 0
 	for ctx.Err() == nil {
-		before := r.snapshot()
+		provider, begin := r.providerInUse(), time.Now()
 		busy, err := r.poll(ctx)
 		wait := r.idleTime()
 		if busy {
@@ -188,7 +190,7 @@ func (r *Relay) pollLoop(ctx context.Context) {
 			failures++
 			wait = r.retryDelay(err, failures)
 		}
-		if movedOn := r.judgeProvider(&before, err); movedOn {
+		if movedOn := r.judgeProvider(provider, err, time.Since(begin)); movedOn {
 			wait = busyInterval
 		}
 		select {

@@ -32,13 +32,13 @@ func Dial(ctx context.Context, url string, timeout time.Duration) (*rpc.Client, 
 func DialProviders(ctx context.Context, urls []string, timeout time.Duration) (*Providers, error) {
 	var connections []Connection
 	for _, url := range urls {
-		connection, err := Dial(ctx, url, timeout)
+		connection, err := Dial(ctx, url, 0)
 		if err != nil {
 			return nil, err
 		}
 		connections = append(connections, connection)
 	}
-	return NewProviders(urls, connections), nil
+	return NewProviders(urls, connections, timeout), nil
 }
 
 // domainOf returns the part of a URL that names its provider. Subdomains are left out, because some contain an API key.

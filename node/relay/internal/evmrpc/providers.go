@@ -26,8 +26,6 @@ const (
 	// probeInterval is the usual time between probes, and minProbeInterval the shortest.
 	probeInterval    = time.Minute
 	minProbeInterval = 10 * time.Second
-	// probeTimeout covers a probe's two calls, so a provider that is too slow for a relay fails it.
-	probeTimeout = 10 * time.Second
 )
 
 var errNoProvider = errors.New("no RPC provider is usable")
@@ -43,15 +41,17 @@ var errNoProvider = errors.New("no RPC provider is usable")
 //
 // Call Connect first. All methods are safe for concurrent use.
 type Providers struct {
-	all     []*provider
+	all     []*Provider
+	timeout time.Duration // for a call, and for a probe
 	doubted chan struct{} // capacity 1; asks for an early probe
 
-	mu       sync.Mutex // also guards each provider's state
-	chainID  *big.Int   // nil until Connect has chosen it
-	lastUsed *provider
+	mu        sync.Mutex // also guards each provider's state
+	chainID   *big.Int   // nil until Connect has chosen it
+	isGuessed bool       // chainID comes from a spare, because the first provider has yet to answer
 }
 
-type provider struct {
+// Provider is one of the Providers.
+type Provider struct {
 	url        string
 	name       string // has no secret
 	connection Connection
@@ -62,24 +62,26 @@ type provider struct {
 	failedAt time.Time
 }
 
-// NewProviders returns the providers at urls, in order of preference. Each URL has one of the connections.
-func NewProviders(urls []string, connections []Connection) *Providers {
-	p := &Providers{doubted: make(chan struct{}, 1)}
+// NewProviders returns the providers at urls, in order of preference. Each URL has one of the connections. A
+// provider that takes longer than the timeout has failed.
+func NewProviders(urls []string, connections []Connection, timeout time.Duration) *Providers {
+	p := &Providers{timeout: timeout, doubted: make(chan struct{}, 1)}
 	for i, url := range urls {
 		name := fmt.Sprintf("provider %d (%s)", i+1, domainOf(url))
-		p.all = append(p.all, &provider{url: url, name: name, connection: connections[i]})
+		p.all = append(p.all, &Provider{url: url, name: name, connection: connections[i]})
 	}
 	return p
 }
 
 // Connect probes the providers, and chooses the chain that they must serve from now on. That is the first provider's.
-// If the first doesn't answer, it is the previous chain, or without one (nil), that of the next provider that answers.
-// It fails if no provider serves that chain. Faults has the reasons.
+// If the first doesn't answer, it is the previous chain. Without one (nil), that of the next provider counts until the
+// first answers. It fails if no provider serves that chain. Faults has the reasons.
 func (p *Providers) Connect(ctx context.Context, previous *big.Int) error {
 	answers := p.probe(ctx)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.chainID = cmp.Or(answers[0].chainID, previous)
+	p.isGuessed = p.chainID == nil
 	for _, a := range answers {
 		p.chainID = cmp.Or(p.chainID, a.chainID)
 	}
@@ -94,30 +96,44 @@ func (p *Providers) Connect(ctx context.Context, previous *big.Int) error {
 // one. It wraps a provider's error in a ProviderError.
 func (p *Providers) CallContext(ctx context.Context, result any, method string, params ...any) error {
 	for attempt := 1; ; attempt++ {
-		chosen := p.take()
+		chosen := p.InUse()
 		if chosen == nil {
 			return errNoProvider
 		}
-		err := chosen.connection.CallContext(ctx, result, method, params...)
+		call, cancel := context.WithTimeout(ctx, p.timeout)
+		err := chosen.connection.CallContext(call, result, method, params...)
+		cancel()
 		if err == nil {
 			return nil
 		}
 		if ctx.Err() != nil || !isOutage(err) {
 			return ProviderError{Cause: err}
 		}
-		if hasSpare := p.fail(chosen, err); !hasSpare || attempt == len(p.all) {
+		if hasSpare := p.Fail(chosen, err); !hasSpare || attempt == len(p.all) {
 			return ProviderError{Cause: err}
 		}
 	}
 }
 
-// Fail records that the provider of the last call has failed, and reports whether another has no fault. It is for
-// faults that only the caller can recognize.
-func (p *Providers) Fail(cause error) (hasSpare bool) {
+// InUse returns the provider for the next call, or nil.
+func (p *Providers) InUse() *Provider {
 	p.mu.Lock()
-	last := p.lastUsed
-	p.mu.Unlock()
-	return last != nil && p.fail(last, cause)
+	defer p.mu.Unlock()
+	return p.best()
+}
+
+// Fail records that a provider has failed, and reports whether another has no fault. It ignores nil. Callers use it for
+// the faults that a single call doesn't reveal.
+func (p *Providers) Fail(failed *Provider, cause error) (hasSpare bool) {
+	if failed == nil {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	failed.failure, failed.failedAt = cause, time.Now()
+	p.Doubt()
+	best := p.best()
+	return best != nil && best.fault() == nil
 }
 
 // Doubt asks Watch for an early probe.
@@ -157,20 +173,12 @@ func (p *Providers) Faults() string {
 	return strings.Join(parts, "; ")
 }
 
-func (p *provider) fault() error { return cmp.Or(p.probeErr, p.failure) }
-
-// take returns the provider for a call, or nil.
-func (p *Providers) take() *provider {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.lastUsed = p.best()
-	return p.lastUsed
-}
+func (p *Provider) fault() error { return cmp.Or(p.probeErr, p.failure) }
 
 // best returns the first provider without a fault. If all are faulty, those that passed the probe take turns, or
 // else all do. It returns nil if none is known to serve the chain. The caller must hold mu.
-func (p *Providers) best() *provider {
-	var onChain, passed []*provider
+func (p *Providers) best() *Provider {
+	var onChain, passed []*Provider
 	for _, each := range p.all {
 		if !p.isOurChain(each.chainID) {
 			continue
@@ -180,7 +188,7 @@ func (p *Providers) best() *provider {
 			passed = append(passed, each)
 		}
 	}
-	failedEarlier := func(a, b *provider) int { return a.failedAt.Compare(b.failedAt) } // zero if it hasn't failed
+	failedEarlier := func(a, b *Provider) int { return a.failedAt.Compare(b.failedAt) } // zero if it hasn't failed
 	switch {
 	case len(passed) > 0:
 		return slices.MinFunc(passed, failedEarlier)
@@ -195,15 +203,6 @@ func (p *Providers) isOurChain(id *big.Int) bool {
 	return id != nil && p.chainID != nil && id.Cmp(p.chainID) == 0
 }
 
-func (p *Providers) fail(failed *provider, cause error) (hasSpare bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	failed.failure, failed.failedAt = cause, time.Now()
-	p.Doubt()
-	best := p.best()
-	return best != nil && best.fault() == nil
-}
-
 // answer is a provider's response to a probe. After an error, head is nil, and chainID may be.
 type answer struct {
 	chainID *big.Int
@@ -213,7 +212,7 @@ type answer struct {
 
 // probe returns each provider's answer.
 func (p *Providers) probe(ctx context.Context) []answer {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
 	answers := make([]answer, len(p.all))
 	var calls sync.WaitGroup
@@ -231,6 +230,9 @@ func (p *Providers) probe(ctx context.Context) []answer {
 
 // record stores the results of a probe, and forgets the failures of rested providers. The caller must hold mu.
 func (p *Providers) record(answers []answer) {
+	if p.isGuessed && answers[0].chainID != nil {
+		p.chainID, p.isGuessed = answers[0].chainID, false
+	}
 	for i, each := range p.all {
 		each.chainID = cmp.Or(answers[i].chainID, each.chainID)
 		each.probeErr = p.judge(answers[i], answers)
