@@ -90,6 +90,7 @@ func (d Defaults) LoadRelay() (Config, Relay, error) {
 func (p *parser) relay(r *rawRelay, node *Config) Relay {
 	p.require(&r.RelayRPC, "want an http or https URL")
 	p.require(&r.RelayContract, roster.WantAddress)
+	p.warnOfMistypedList(&r.RelayRPC)
 	remoteKey := p.remoteKey(&r.RelayRemoteKey, &r.RelayKeyFile, &r.RelayKeyPassword_File)
 	threshold, thresholds := p.thresholds(&r.RelayThreshold, node.Pairs)
 	return Relay{

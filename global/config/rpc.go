@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/gossip-price/gossip-price/global/input"
@@ -60,4 +61,15 @@ func splitBeforeURLs(text string) []string {
 func parseRPC(text string) (string, error) {
 	_, err := RPCURLs(text)
 	return text, err
+}
+
+// mistypedItem matches a comma in a URL's path, followed by a quoted or misspelled scheme, or by a host and its port or path.
+var mistypedItem = regexp.MustCompile(`(?i)^\w+://[^/?]*/[^?]*,(["']?https?\W|[\w-]+(\.[\w-]+)+[:/]|localhost:)`)
+
+// warnOfMistypedList only warns, because the text is also a valid URL.
+func (p *parser) warnOfMistypedList(v *variable) {
+	if urls, _ := RPCURLs(v.text); slices.ContainsFunc(urls, mistypedItem.MatchString) {
+		p.warnf("%s: what follows a comma looks like another provider, but is sent to the one before it, with any API key. "+
+			"Start each URL with https:// or http://, without quotes. If the comma is part of the URL, write it as %%2C", v.name)
+	}
 }

@@ -62,3 +62,25 @@ func TestRelayLogsOnlyTheHostsOfItsProviders(t *testing.T) {
 		t.Errorf("the relay logs %s, want both hosts and no secret", logged)
 	}
 }
+
+func TestRelayWarnsOfAMistypedList(t *testing.T) {
+	t.Setenv("HOME", home)
+	for text, want := range map[string]bool{
+		"https://a/k1,b.example/v3/k2":            true,
+		"https://a/k1,10.0.0.1:8545":              true,
+		"https://a/k1,https:/b/k2":                true,
+		"https://a/k1,https//b/k2":                true,
+		`https://a/k1,"https://b/k2"`:             true,
+		"https://a/k1,https://b/k2,c.example/k3":  true,
+		"https://a/k1,https://b/k2":               false,
+		"https://a/k1,k2":                         false,
+		"https://me:pass,word.word@a.example/k":   false,
+		"https://proxy/?to=a.example/,b.example/": false,
+	} {
+		setEnv(t, map[string]string{"GP_RELAYRPC": text, "GP_RELAYCONTRACT": anvil})
+		c, _, err := config.LoadRelay()
+		if warnings := strings.Join(c.Warnings(), "\n"); err != nil || message.Mentions(warnings, "GP_RELAYRPC…https://") != want {
+			t.Errorf("%s: got the warnings %q and the error %v, want a warning: %t", text, warnings, err, want)
+		}
+	}
+}
