@@ -11,12 +11,12 @@ import (
 )
 
 // isStalled reports whether the mirror has stopped getting prices for no good reason. Unlike the price check, it looks
-// only at the newest round of any pair, so that it ignores retired pairs and the progress of a backfill.
+// only at the newest round of the pairs that aren't halted, so that it ignores the progress of a backfill.
 func (s *service) isStalled(ctx context.Context, nodes []*api.Client) bool {
 	s.mu.Lock()
 	var newest time.Time
 	for pair := range s.latest {
-		if round := s.latest[pair].RoundTime.Time; round.After(newest) {
+		if round := s.latest[pair].RoundTime.Time; round.After(newest) && !s.halted[pair] {
 			newest = round
 		}
 	}
@@ -39,8 +39,8 @@ func (s *service) isStalled(ctx context.Context, nodes []*api.Client) bool {
 	}
 }
 
-// confirmRound reports whether, for each pair, at least half of the responding nodes have the given round as their
-// latest, and don't expect a newer one yet. They know the network's GP_HEARTBEAT, which the mirror may not.
+// confirmRound reports whether, for each pair, at least half of the responding nodes expect no price after the given
+// round yet, or have retired the pair. They know the network's GP_HEARTBEAT, which the mirror may not.
 func confirmRound(ctx context.Context, nodes []*api.Client, pairs []price.Pair, round time.Time) bool {
 	ctx, cancel := context.WithTimeout(ctx, minPause)
 	defer cancel()
@@ -56,12 +56,13 @@ func confirmRound(ctx context.Context, nodes []*api.Client, pairs []price.Pair, 
 	requests.Wait()
 	responses = slices.DeleteFunc(responses, func(response *api.Pairs) bool { return response == nil })
 	for _, pair := range pairs {
-		confirms := func(p api.Pair) bool {
-			return p.Pair == pair && p.RoundTime.Equal(round) && (p.Halted || p.Stale != nil && !*p.Stale)
+		expectsNewer := func(p api.Pair) bool {
+			isCurrent := p.RoundTime.Equal(round) && (p.Halted || p.Stale != nil && !*p.Stale)
+			return p.Pair == pair && !isCurrent
 		}
 		votes := 0
 		for _, response := range responses {
-			if slices.ContainsFunc(response.Pairs, confirms) {
+			if !slices.ContainsFunc(response.Pairs, expectsNewer) {
 				votes++
 			}
 		}

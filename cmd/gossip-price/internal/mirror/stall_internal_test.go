@@ -46,6 +46,7 @@ func TestMirrorIsStalledOnlyIfNothingExplainsItsNewestPrice(t *testing.T) {
 		"newer prices are not stored":       {rounds{"ETH-USD": old}, sources{ahead}, 1},
 		"only one of three says quiet":      {rounds{"ETH-USD": old}, sources{quiet, frozen, frozen}, 1},
 		"halt of only one of the two pairs": {rounds{"ETH-USD": old, "BTC-USD": old}, sources{halted}, 1},
+		"halt of only the newer pair":       {rounds{"ETH-USD": old, "BTC-USD": older}, sources{halted}, 1},
 		"no price":                          {nil, sources{ahead}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -91,7 +92,7 @@ func queryStalled(t *testing.T, s *service) float64 {
 	return families[0].GetMetric()[0].GetGauge().GetValue()
 }
 
-// pairReport returns a source whose only pair is ETH-USD.
+// pairReport returns a source with the given state of ETH-USD. Its only other pair, BTC-USD, is current.
 func pairReport(round time.Time, stale, halted bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/halts" && halted {
@@ -103,8 +104,9 @@ func pairReport(round time.Time, stale, halted bool) http.HandlerFunc {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(api.Pairs{Pairs: []api.Pair{{
-			Pair: "ETH-USD", RoundTime: consensus.Time{Time: round}, Stale: &stale, Halted: halted,
-		}}})
+		_ = json.NewEncoder(w).Encode(api.Pairs{Pairs: []api.Pair{
+			{Pair: "BTC-USD", RoundTime: consensus.Time{Time: time.Now()}, Stale: new(false)},
+			{Pair: "ETH-USD", RoundTime: consensus.Time{Time: round}, Stale: &stale, Halted: halted},
+		}})
 	}
 }
