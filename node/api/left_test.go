@@ -87,7 +87,7 @@ func TestOnlyAFormerMemberIsUnreadyAndClosesConnections(t *testing.T) {
 		"rejoining":     {dates: []string{"until=" + past, "from=" + future}},
 		"rejoined":      {dates: []string{"until=" + past, "from=2021-01-01T00:00:00Z"}},
 		"former member": {dates: []string{"until=" + past}, hasLeft: true},
-		"allowed peer": {dates: []string{"until=" + past}, connected: true},
+		"allowed peer":  {dates: []string{"until=" + past}, connected: true},
 	} {
 		node := newMember(t, c.dates...)
 		node.connected.Store(c.connected)
