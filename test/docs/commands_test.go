@@ -44,6 +44,7 @@ func TestEveryCodeBlockIsRunByATest(t *testing.T) {
 	for _, script := range []string{
 		"test/docs/follow.sh", "test/docs/consortium.sh", "test/docs/services.sh", "test/docs/generated.sh",
 		"scripts/clients.sh", "scripts/compose-e2e.sh", "scripts/kubernetes.sh",
+		"scripts/kubernetes/network.sh", "scripts/kubernetes/readers.sh",
 	} {
 		calls = append(calls, run.FindAllStringSubmatch(read(t, script), -1)...)
 	}
