@@ -63,13 +63,16 @@ func parseRPC(text string) (string, error) {
 	return text, err
 }
 
-// mistypedItem matches a comma in a URL's path, followed by a quoted or misspelled scheme, or by a host and its port or path.
-var mistypedItem = regexp.MustCompile(`(?i)^\w+://[^/?]*/[^?]*,(["']?https?\W|[\w-]+(\.[\w-]+)+[:/]|localhost:)`)
+// mistypedItem matches a URL whose path seems to run into the next item of a list.
+var mistypedItem = regexp.MustCompile(`(?i)^\w+://[^/?]*/[^?]*(` +
+	`,["']?https?\W|` + // a quoted or misspelled scheme
+	`,[\w-]+(\.[\w-]+)+[:/]|,localhost:|` + // no scheme
+	`[^/?=]https?://)`) // no comma
 
 // warnOfMistypedList only warns, because the text is also a valid URL.
 func (p *parser) warnOfMistypedList(v *variable) {
 	if urls, _ := RPCURLs(v.text); slices.ContainsFunc(urls, mistypedItem.MatchString) {
-		p.warnf("%s: what follows a comma looks like another provider, but is sent to the one before it, with any API key. "+
-			"Start each URL with https:// or http://, without quotes. If the comma is part of the URL, write it as %%2C", v.name)
+		p.warnf("%s: a URL seems to contain another provider, whose API key would be sent to the first. "+
+			"Write a list as https://FIRST,https://SPARE, without quotes. Write a comma within a URL as %%2C", v.name)
 	}
 }
