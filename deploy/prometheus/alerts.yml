@@ -681,7 +681,8 @@ groups:
           action: >-
             Run `gossip-price status --url http://{{ $labels.instance }}`, and then run it on each node or mirror in
             GP_RELAYNODES. Fix or replace any that is stale or has left the roster. If all are healthy, restart the
-            relay.
+            relay. A mirror can report a halt only if it copies from nodes, and a quiet market only if it also has
+            `--heartbeat`.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaynodessilent
 
       # Allows twice the relay's heartbeat interval, which relays up to release 68b6298 need if the nodes set
@@ -767,5 +768,5 @@ groups:
           action: >-
             Run `gossip-price status --url http://{{ $labels.instance }}` to see whether the sources, the database or
             the roster is at fault. If only the `price` check warns, run it on each source, and fix or replace any
-            that is stale.
+            that is stale. If the network uses GP_DEVIATIONTHRESHOLD, give every mirror its `--heartbeat`.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#mirrorstalled
