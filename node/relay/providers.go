@@ -18,7 +18,7 @@ import (
 // reports its faults. With a single provider, r.chain.providers is nil.
 
 const (
-	// providerTimeout replaces callTimeout if there are spares. A push takes about six calls in a row, so a provider that
+	// providerTimeout replaces callTimeout while a spare works. A push takes about six calls in a row, so a provider that
 	// is only just faster delays a price by less than a minute.
 	providerTimeout = 10 * time.Second
 	// unminedPatience is how long each provider gets to deliver, once transactions have stopped being mined.

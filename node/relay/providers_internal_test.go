@@ -317,3 +317,32 @@ func TestProviderThatIsOnlyJustFastEnoughDelaysAPriceByUnderAMinute(t *testing.T
 		}
 	})
 }
+
+func TestRelayReachesTheThirdProviderIfTwoLosePushes(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startWithProviders([]rpcHandler{passThrough, passThrough, passThrough})
+		w.deliver("3000", r.running)
+		r.rpcs[0].set(on(sendMethod, lose))
+		r.rpcs[1].set(on(sendMethod, lose))
+		for range 5 {
+			r.give(w.row("2700"))
+			w.wait(30 * time.Second)
+		}
+		if got := w.latest("ETH-USD"); got != "2700.00" {
+			w.t.Errorf("the contract has %s, want 2700.00:\n%s", got, r.log)
+		}
+	})
+}
+
+func TestSlowProviderIsUsedIfTheSpareIsDown(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startWithSpare()
+		r.rpcs[0].set(on("eth_getBalance", slow(providerTimeout+time.Second)))
+		r.rpcs[1].set(respond(http.StatusServiceUnavailable, ""))
+		if took := r.timeToPush("2700.00"); took > time.Minute {
+			w.t.Errorf("the price took %s, want at most a minute:\n%s", took, r.log)
+		}
+	})
+}

@@ -21,7 +21,7 @@ import (
 const StalledAfter = 15 * time.Second
 
 const (
-	// restTime is how long a provider is avoided after it has failed.
+	// restTime is how long a provider is avoided after it has failed, for each of the others, so that all get a turn.
 	restTime = time.Minute
 	// probeInterval is the usual time between probes, and minProbeInterval the shortest.
 	probeInterval    = time.Minute
@@ -32,7 +32,7 @@ var errNoProvider = errors.New("no RPC provider is usable")
 
 // Providers is a Connection that sends each call to the first provider of a list that works.
 //
-// A provider can be faulty in two ways. It has *failed* if it let a call down within the last minute. Or it did not
+// A provider can be faulty in two ways. It has *failed* if it let a call down, and hasn't rested since. Or it did not
 // pass the last *probe*, which asks every provider for its chain ID and latest block. A probe thus finds a provider
 // that is down, lags behind the others or serves another chain, even while that provider isn't in use.
 //
@@ -100,7 +100,7 @@ func (p *Providers) CallContext(ctx context.Context, result any, method string, 
 		if chosen == nil {
 			return errNoProvider
 		}
-		call, cancel := context.WithTimeout(ctx, p.timeout)
+		call, cancel := context.WithTimeout(ctx, p.timeoutFor(chosen))
 		err := chosen.connection.CallContext(call, result, method, params...)
 		cancel()
 		if err == nil {
@@ -113,6 +113,16 @@ func (p *Providers) CallContext(ctx context.Context, result any, method string, 
 			return ProviderError{Cause: err}
 		}
 	}
+}
+
+// timeoutFor returns the time limit for a call. It is doubled if there is no good provider to move on to.
+func (p *Providers) timeoutFor(chosen *Provider) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if slices.ContainsFunc(p.all, func(other *Provider) bool { return other != chosen && other.fault() == nil }) {
+		return p.timeout
+	}
+	return 2 * p.timeout
 }
 
 // InUse returns the provider for the next call, or nil.
@@ -188,7 +198,8 @@ func (p *Providers) best() *Provider {
 			passed = append(passed, each)
 		}
 	}
-	failedEarlier := func(a, b *Provider) int { return a.failedAt.Compare(b.failedAt) } // zero if it hasn't failed
+	// Providers that haven't failed tie at the zero time, and MinFunc returns the first of them.
+	failedEarlier := func(a, b *Provider) int { return a.failedAt.Compare(b.failedAt) }
 	switch {
 	case len(passed) > 0:
 		return slices.MinFunc(passed, failedEarlier)
@@ -236,7 +247,7 @@ func (p *Providers) record(answers []answer) {
 	for i, each := range p.all {
 		each.chainID = cmp.Or(answers[i].chainID, each.chainID)
 		each.probeErr = p.judge(answers[i], answers)
-		if time.Since(each.failedAt) >= restTime {
+		if time.Since(each.failedAt) >= restTime*time.Duration(len(p.all)-1) {
 			each.failure, each.failedAt = nil, time.Time{}
 		}
 	}
