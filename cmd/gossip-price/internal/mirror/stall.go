@@ -39,8 +39,8 @@ func (s *service) isStalled(ctx context.Context, nodes []*api.Client) bool {
 	}
 }
 
-// confirmRound reports whether, for each pair, at least half of the responding nodes expect no price after the given
-// round yet, or have retired the pair. They know the network's GP_HEARTBEAT, which the mirror may not.
+// confirmRound reports whether, for each pair, at least half of the nodes that list it expect no price after the given
+// round yet. They know the network's GP_HEARTBEAT, which the mirror may not. A pair that none lists is retired.
 func confirmRound(ctx context.Context, nodes []*api.Client, pairs []price.Pair, round time.Time) bool {
 	ctx, cancel := context.WithTimeout(ctx, minPause)
 	defer cancel()
@@ -54,21 +54,23 @@ func confirmRound(ctx context.Context, nodes []*api.Client, pairs []price.Pair, 
 		})
 	}
 	requests.Wait()
-	responses = slices.DeleteFunc(responses, func(response *api.Pairs) bool { return response == nil })
+	// A source that lists no pair, such as a mirror that is still empty, hasn't retired any.
+	responses = slices.DeleteFunc(responses, func(response *api.Pairs) bool { return response == nil || len(response.Pairs) == 0 })
 	for _, pair := range pairs {
-		expectsNewer := func(p api.Pair) bool {
-			isCurrent := p.RoundTime.Equal(round) && (p.Halted || p.Stale != nil && !*p.Stale)
-			return p.Pair == pair && !isCurrent
-		}
-		votes := 0
+		listings, votes := 0, 0
 		for _, response := range responses {
-			if !slices.ContainsFunc(response.Pairs, expectsNewer) {
+			i := slices.IndexFunc(response.Pairs, func(p api.Pair) bool { return p.Pair == pair })
+			if i < 0 {
+				continue
+			}
+			listings++
+			if p := &response.Pairs[i]; p.RoundTime.Equal(round) && (p.Halted || p.Stale != nil && !*p.Stale) {
 				votes++
 			}
 		}
-		if votes == 0 || 2*votes < len(responses) {
+		if 2*votes < listings {
 			return false
 		}
 	}
-	return true
+	return len(responses) > 0
 }

@@ -27,7 +27,11 @@ func TestMirrorIsStalledOnlyIfNothingExplainsItsNewestPrice(t *testing.T) {
 		halted = pairReport(old, true, true)
 		frozen = pairReport(old, true, false)
 		ahead  = pairReport(now, false, false)
-		down   = func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
+		empty  = func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = w.Write([]byte("{}"))
+		}
+		down = func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
 	)
 	for name, test := range map[string]struct {
 		stored  rounds
@@ -47,6 +51,8 @@ func TestMirrorIsStalledOnlyIfNothingExplainsItsNewestPrice(t *testing.T) {
 		"only one of three says quiet":      {rounds{"ETH-USD": old}, sources{quiet, frozen, frozen}, 1},
 		"halt of only one of the two pairs": {rounds{"ETH-USD": old, "BTC-USD": old}, sources{halted}, 1},
 		"halt of only the newer pair":       {rounds{"ETH-USD": old, "BTC-USD": older}, sources{halted}, 1},
+		"empty source":                      {rounds{"ETH-USD": old}, sources{empty}, 1},
+		"empty and frozen sources":          {rounds{"ETH-USD": old}, sources{empty, frozen}, 1},
 		"no price":                          {nil, sources{ahead}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
