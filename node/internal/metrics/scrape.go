@@ -172,7 +172,7 @@ func (n nodeReader) readReadiness(s scrape) {
 	s.gauge("roster_grace", oneIf(n.Checks.InRosterGrace()),
 		"1 during the first hour after this node left the network or missed a roster change.")
 	s.gauge("ready", oneIf(len(n.Checks.Ready()) == 0),
-		"1 if no health check is failing, as in /readyz, which also fails on a former member.")
+		"1 if no health check is failing. Unlike /readyz, it ignores that a member has left.")
 }
 
 func (n nodeReader) readOutbox(s scrape) {

@@ -44,8 +44,8 @@ func StatusCommand(env *cli.Env) *cobra.Command {
 		Long: `Show a running node's health, its latest prices, and the members of its network.
 Each warning or failing health check is listed with a suggested fix.
 
-Exits with code 1 unless the node is ready, which means that prices are reaching
-quorum and being stored. Warnings don't affect the exit code.`,
+Exits with code 1 if a health check is failing, as when prices aren't reaching
+quorum or being stored. Warnings don't affect the exit code.`,
 		Example: `  gossip-price status
   gossip-price status --watch --url http://10.0.0.7:9000
   gossip-price status --json | jq '.checks[] | select(.state != "ok")'`,
