@@ -74,16 +74,16 @@ func TestQuietRoundsStoreNothingAndStayHealthy(t *testing.T) { //nolint:parallel
 			t.Errorf("after a restart: Latest = %+v, %v; want a fresh price", latest, err)
 		}
 		pass(3*interval - time.Minute)
-		if observed := len(s.Nodes[0].Events(node.Observed)) - before; observed != 4 {
-			t.Errorf("observed %d times, want once in each of four rounds", observed)
+		if observed := len(s.Nodes[0].Events(node.Observed)) - before; observed != 5 {
+			t.Errorf("observed %d times, want once in each of four rounds, and once more for the extra price", observed)
 		}
-		s.wantRows(1)
+		s.wantRows(2) // a lost data directory costs one price (rule 7.7)
 		seen.Store(new("3300"))
 		s.NextRound()
 		pass(90 * time.Second)
-		s.wantRows(2)
-		pass(time.Hour + interval)
 		s.wantRows(3)
+		pass(time.Hour + interval)
+		s.wantRows(4)
 		s.wantMissed(0, s.Nodes...)
 	})
 }

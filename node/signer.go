@@ -60,7 +60,7 @@ func (s *signer) step(ctx context.Context) (idle time.Duration) {
 	defer s.beginWork(s.gauge)()
 	now := s.now()
 	writable := s.keeper.Err() == nil // co-sign only while the journal is writable (rule 4.10)
-	step, err := s.renewal.Step(now, writable, s.link.connected)
+	step, err := s.renewal.Step(now, writable)
 	if err != nil {
 		s.log.Error("failed to sign", "round_time", logattr.RoundTime(s.policy.RoundAt(now)), "err", err)
 	}

@@ -25,13 +25,6 @@ func (s *settlement) powerCycle(members ...*simulation.Node) {
 	startEach(members)
 }
 
-// keepApart stops a member from connecting to the next one. It then needs an extra price after a crash, although no
-// member is down, so that no check has a reason to warn.
-func (s *settlement) keepApart(member *simulation.Node) {
-	a, b := member.Number, (member.Number+1)%len(s.Nodes)
-	s.Links.Cut(func(from, to int) bool { return from == a && to == b || from == b && to == a })
-}
-
 // replaceDisk restarts a member with an empty data directory.
 func (s *settlement) replaceDisk(member *simulation.Node) {
 	member.Stop()
@@ -202,19 +195,20 @@ func TestFirstStartsAndCleanRestartsCostNoPrice(t *testing.T) { //nolint:paralle
 	})
 }
 
-// An extra price moves the price that the deviation threshold applies to, which a relay may not follow.
-func TestUncleanStartsCostNoPriceUntilAMemberIsDown(t *testing.T) { //nolint:paralleltest // see simulation.Run
+// The extra price can't wait until a member is down, because it would come too late for the trades in that round.
+func TestTradeBecomesFinalIfMemberGoesDownLater(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		s := newSettlement(n, useDefaultRounds)
 		s.passRounds(1)
-		s.replaceDisk(n.Nodes[0])
-		s.passRounds(2)
-		s.powerCycle(n.Nodes[:2]...)
-		simulation.Pass(3 * time.Minute)
-		s.wantExtraPrices(0, 0)
-
+		s.powerCycle(n.Nodes[:3]...)
+		s.passRounds(1)
+		simulation.Pass(2 * time.Minute)
 		n.Nodes[3].Stop()
-		s.tradeIn(s.NextRound()).wantFinal("a trade after a member went down")
+		simulation.Pass(2 * time.Minute)
+		trade := &trade{settlement: s, at: time.Now()}
+		s.passRounds(1)
+		trade.wantFinal("a trade after the member went down")
 		s.wantExtraPrices(1, 1)
 	})
 }
@@ -226,7 +220,6 @@ func TestMemberWithoutPricesExpectsNoExtraPrice(t *testing.T) { //nolint:paralle
 		s, member := &settlement{Network: n}, n.Nodes[0]
 		api.set("ACME", "down", 0)
 		api.set("ETH", "down", 0)
-		s.keepApart(member)
 		s.powerCycle(member)
 		s.passRounds(8)
 		wantCheck(n, member, "quorum_reached", health.OK)
@@ -250,7 +243,6 @@ func TestExtraPriceRaisesNoWarning(t *testing.T) { //nolint:paralleltest // see 
 				api.set("ACME", "closed", 0, 1, 2, 3)
 				n.NextRound()
 				simulation.Pass(70 * time.Second)
-				s.keepApart(n.Nodes[0])
 				s.powerCycle(n.Nodes[:crashed]...)
 				simulation.Pass(10 * time.Second)
 				wantAlarms(n, n.Nodes, 11*time.Minute, "", nil)
@@ -320,7 +312,6 @@ func TestMemberWithoutTurnMissesNoRound(t *testing.T) { //nolint:paralleltest //
 	simulation.Run(t, 7, func(n *simulation.Network) {
 		s := newSettlement(n, func(n *simulation.Network) { n.Settings.FetchPriceInterval = 3 * time.Second })
 		for _, member := range n.Nodes {
-			s.keepApart(member)
 			s.powerCycle(member)
 			simulation.Pass(4 * time.Second) // until its first fetch
 			wantAlarms(n, n.Nodes, 26*time.Second, "", nil)

@@ -78,14 +78,14 @@ func (r *Renewal) Kept(list []*consensus.Certificate) {
 	}
 }
 
-// Step is Engine.Step, except that the node also proposes its outdated pairs while a member is not among its peers. A
-// pair without a certificate is due, so Step hides their certificates from the engine until it returns.
+// Step is Engine.Step, except that the node also proposes its outdated pairs. A pair without a certificate is due, so
+// Step hides their certificates from the engine until it returns.
 //
 // The engine first decides which pairs were quiet, so a renewal that fails isn't a missed price. If the next attempt
 // begins during the call, the node may observe those pairs once more, which is harmless.
-func (r *Renewal) Step(now time.Time, writable bool, peers func() []signing.Address) (consensus.Step, error) {
+func (r *Renewal) Step(now time.Time, writable bool) (consensus.Step, error) {
 	outdated := r.toHide(now)
-	if len(outdated) == 0 || r.reachesEveryMember(now, peers()) {
+	if len(outdated) == 0 {
 		return r.engine.Step(now, writable)
 	}
 	r.recordQuietPairs(now)
@@ -99,12 +99,6 @@ func (r *Renewal) Step(now time.Time, writable bool, peers func() []signing.Addr
 		}
 	}
 	return step, err
-}
-
-// reachesEveryMember reports whether every member can be a witness, which makes a new price unnecessary.
-func (r *Renewal) reachesEveryMember(now time.Time, peers []signing.Address) bool {
-	isMissing := func(member signing.Address) bool { return member != r.self && !slices.Contains(peers, member) }
-	return !slices.ContainsFunc(r.policy.In(r.policy.RoundAt(now)).Members, isMissing)
 }
 
 // toHide returns the set of outdated certificates, if this node should replace them now.
