@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// confirmationLifetime is how long the confirmation of an old price counts, so that it outlasts a restart.
+// confirmationLifetime is how long the confirmation of an old price counts while no node responds, as in a restart.
 const confirmationLifetime = time.Minute
 
 const silenceRemedy = "Run `gossip-price status` on each node in GP_RELAYNODES. " +
@@ -87,8 +87,10 @@ func (r *Relay) queryLatePairs(ctx context.Context, nodes []*api.Client) {
 	}
 	late := map[price.Pair]latePair{}
 	for pair, round := range rounds {
-		confirmedAt := s.late[pair].confirmedAt
-		if isConfirmed(responses, pair, round) {
+		var confirmedAt time.Time
+		if len(responses) == 0 {
+			confirmedAt = s.late[pair].confirmedAt
+		} else if isConfirmed(responses, pair, round) {
 			confirmedAt = time.Now()
 		}
 		late[pair] = latePair{round, confirmedAt, time.Since(confirmedAt) > confirmationLifetime}
@@ -123,7 +125,7 @@ func isConfirmed(responses []*api.Pairs, pair price.Pair, round time.Time) bool 
 			votes++
 		}
 	}
-	return votes > 0 && 2*votes >= len(responses)
+	return 2*votes >= len(responses)
 }
 
 // reportSilence logs that pairs are silent, subject to throttling, and when none is any longer.

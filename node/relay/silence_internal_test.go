@@ -106,21 +106,17 @@ func TestNodesCanExplainAPriceOlderThanMaxAge(t *testing.T) {
 	}
 }
 
-func TestConfirmationOutlastsARestartButExpires(t *testing.T) {
+func TestConfirmationOutlastsARestartButNotAStalePrice(t *testing.T) {
 	t.Parallel()
 	r, round := relayWithOldPrice(t)
 	r.queryLatePairs(t.Context(), []*api.Client{new(pairReport).serve(t, round)})
-	frozen := []*api.Client{(*pairReport)(nil).serve(t, round), (&pairReport{stale: true}).serve(t, round)}
-	r.queryLatePairs(t.Context(), frozen)
+	r.queryLatePairs(t.Context(), []*api.Client{(*pairReport)(nil).serve(t, round)})
 	if r.isSilent("ETH-USD") {
 		t.Error("the pair is silent right after a node has confirmed its price, want it excused")
 	}
-	r.update(func(s *status) {
-		s.late = map[price.Pair]latePair{"ETH-USD": {round: round, confirmedAt: time.Now().Add(-2 * confirmationLifetime)}}
-	})
-	r.queryLatePairs(t.Context(), frozen)
+	r.queryLatePairs(t.Context(), []*api.Client{(&pairReport{stale: true}).serve(t, round)})
 	if !r.isSilent("ETH-USD") {
-		t.Error("the pair is excused by an old confirmation, want it silent")
+		t.Error("the pair is excused although the node calls its price stale, want it silent")
 	}
 }
 
