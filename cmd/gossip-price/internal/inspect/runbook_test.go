@@ -48,7 +48,10 @@ func incidents() []incident {
 
 // outOfScope lists the critical alerts that are about scraping or relays instead of prices, quorum or storage.
 func outOfScope() []string {
-	return []string{"NodeDown", "TargetsLost", "NoTargets", "RelayNotReady", "RelayFeedOld", "RelayBudgetRunningOut"}
+	return []string{
+		"NodeDown", "TargetsLost", "NoTargets",
+		"RelayNotReady", "RelayNodesSilent", "RelayFeedOld", "RelayBudgetRunningOut",
+	}
 }
 
 func TestEveryCriticalAlertHasAnIncident(t *testing.T) {
