@@ -39,16 +39,18 @@ func RPCURLs(text string) ([]string, error) {
 	return urls, nil
 }
 
-var startsWithScheme = regexp.MustCompile(`^\w+://`)
+var (
+	startsWithScheme = regexp.MustCompile(`^\w+://`)
+	startsWithHTTP   = regexp.MustCompile(`(?i)^https?://`)
+	embedsURL        = regexp.MustCompile(`(?i)://.*(://|%3A%2F%2F)`)
+)
 
 func splitBeforeURLs(text string) []string {
 	pieces := strings.Split(text, ",")
 	items := []string{pieces[0]}
 	for _, piece := range pieces[1:] {
 		last := len(items) - 1
-		embedsURL := strings.Count(items[last], "://") > 1
-		isEmbeddedToo := embedsURL && startsWithScheme.MatchString(piece) // with no space before it
-		if startsWithScheme.MatchString(input.Trim(piece)) && !isEmbeddedToo {
+		if startsNextURL(items[last], piece) {
 			items = append(items, piece)
 		} else {
 			items[last] += "," + piece
@@ -57,14 +59,29 @@ func splitBeforeURLs(text string) []string {
 	return items
 }
 
+// startsNextURL reports whether the comma between before and after separates two URLs.
+func startsNextURL(before, after string) bool {
+	switch trimmed := input.Trim(after); {
+	case !startsWithScheme.MatchString(trimmed):
+		return false
+	case !strings.HasPrefix(after, trimmed): // a space follows the comma, and a URL has none
+		return true
+	case embedsURL.MatchString(before): // the comma may belong to a proxy's own list
+		return false
+	default: // in a query, another scheme may be a parameter's value
+		return startsWithHTTP.MatchString(after) || !strings.Contains(before, "?")
+	}
+}
+
 // parseRPC checks a value of GP_RELAYRPC, and returns it unchanged.
 func parseRPC(text string) (string, error) {
 	_, err := RPCURLs(text)
 	return text, err
 }
 
-// mistypedItem matches a URL whose path seems to run into the next item of a list.
-var mistypedItem = regexp.MustCompile(`(?i)^\w+://[^/?]*/[^?]*(` +
+// mistypedItem matches a URL that seems to run into the next item of a list.
+var mistypedItem = regexp.MustCompile(`(?i),wss?://|` + // a scheme that the relay doesn't support
+	`^\w+://[^/?]*/[^?]*(` + // or in the path:
 	`,["']?https?\W|` + // a quoted or misspelled scheme
 	`,[\w-]+(\.[\w-]+)+[:/]|,localhost:|` + // no scheme
 	`[^/?=]https?://)`) // no comma

@@ -19,10 +19,12 @@ func TestRPCURLsSplitsOnlyBetweenURLs(t *testing.T) {
 		"https://a/?hint=hash,logs,https://b/k2":   {"https://a/?hint=hash,logs", "https://b/k2"},
 		"https://proxy/?to=https://a, https://b/k": {"https://proxy/?to=https://a", "https://b/k"},
 
-		"https://a/?hint=hash,logs":             {"https://a/?hint=hash,logs"},
-		"https://me:pass,word@a/":               {"https://me:pass,word@a/"},
-		"https://a/key,":                        {"https://a/key,"},
-		"https://proxy/?to=https://a,https://b": {"https://proxy/?to=https://a,https://b"},
+		"https://a/?hint=hash,logs":                   {"https://a/?hint=hash,logs"},
+		"https://me:pass,word@a/":                     {"https://me:pass,word@a/"},
+		"https://proxy/?n=eth,wss://b":                {"https://proxy/?n=eth,wss://b"},
+		"https://proxy/?to=https%3A%2F%2Fa,https://b": {"https://proxy/?to=https%3A%2F%2Fa,https://b"},
+		"https://a/key,":                              {"https://a/key,"},
+		"https://proxy/?to=https://a,https://b":       {"https://proxy/?to=https://a,https://b"},
 	} {
 		if got, err := config.RPCURLs(text); err != nil || !slices.Equal(got, want) {
 			t.Errorf("RPCURLs(%q) = %q, %v, want %q", text, got, err, want)
@@ -73,6 +75,7 @@ func TestRelayWarnsOfAMistypedList(t *testing.T) {
 		`https://a/k1,"https://b/k2"`:             true,
 		"https://a/k1,https://b/k2,c.example/k3":  true,
 		"https://a/k1|https://b/k2":               true,
+		"https://a/?key=k1,wss://b/k2":            true,
 		"https://a/k1https://b/k2":                true,
 		"https://proxy/https://b/k2":              false,
 		"https://a/k1,https://b/k2":               false,
