@@ -8,7 +8,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// Gate makes messages wait for a Rule's verdict. It is safe for concurrent use.
+// Gate applies a Rule's verdicts to messages. Gossipsub forwards a message when its validator accepts it, so the Gate
+// holds a copy by blocking that validator in Admit. It is safe for concurrent use.
 //
 // A Gate has no timer, because even a stopped timer wakes the process, which adds a tenth to the cost of a
 // single-pair round. Instead, the owner calls Decide from its own timer.
@@ -50,17 +51,19 @@ func (g *Gate) Admit() (forward bool) {
 	return held.forward
 }
 
-// enter returns the current verdict, and the batch to wait for if that doesn't apply to new messages.
+// enter returns the current verdict, and the batch that a new message must wait in. The batch is nil under Forward
+// and DropAll, which decide a new message at once.
 func (g *Gate) enter() (Verdict, *batch) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.held == nil && (g.verdict == Hold || g.verdict == Drop) {
+	if g.held == nil && (g.verdict == Hold || g.verdict == DropHeld) {
 		g.held = &batch{decided: make(chan struct{})}
 	}
 	return g.verdict, g.held
 }
 
-// Decide applies the rule. It collects the facts while no message can enter, so that they cover all that are held.
+// Decide applies the rule. It collects the facts while no message can enter. Otherwise the first message of a new
+// attempt could be dropped because of facts from before its arrival.
 func (g *Gate) Decide(facts func() Facts) Decision {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -76,6 +79,7 @@ func (g *Gate) Open() {
 	g.apply(Forward)
 }
 
+// apply makes v the current verdict. Any verdict but Hold releases the waiting messages.
 func (g *Gate) apply(v Verdict) {
 	g.verdict = v
 	if g.held != nil && v != Hold {

@@ -13,10 +13,10 @@ func TestGateAppliesVerdictsToMessages(t *testing.T) {
 		return func(g *forwarding.Gate) { g.Decide(func() forwarding.Facts { return f }) }
 	}
 	nothing, open := func(*forwarding.Gate) {}, (*forwarding.Gate).Open
-	hold, stall := decide(waiting(300*ms)), decide(waiting(500*ms))
-	finish, shed := decide(forwarding.Facts{AllHearAll: true}), decide(forwarding.Facts{Shedding: true})
+	hold, stall := decide(waiting(beforeStall)), decide(waiting(stallWithoutQuorum))
+	finish, busy := decide(forwarding.Facts{AllHearAll: true}), decide(forwarding.Facts{Shedding: true})
 	for name, c := range map[string]struct {
-		before, after func(*forwarding.Gate) // the message's arrival
+		before, after func(*forwarding.Gate) // run before and after the message arrives
 		want          string
 	}{
 		"a new gate":         {nothing, nothing, "forwarded"},
@@ -24,10 +24,10 @@ func TestGateAppliesVerdictsToMessages(t *testing.T) {
 		"held, and finished": {hold, finish, "dropped"},
 		"held, and stalled":  {hold, stall, "forwarded"},
 		"held, and opened":   {hold, open, "forwarded"},
-		"held, and shed":     {hold, shed, "dropped"},
+		"held, and busy":     {hold, busy, "dropped"},
 		"after a finish":     {finish, stall, "forwarded"},
 		"after a stall":      {stall, nothing, "forwarded"},
-		"while shedding":     {shed, nothing, "dropped"},
+		"while busy":         {busy, nothing, "dropped"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			wake, results := make(chan struct{}, 1), make(chan bool, 1)

@@ -19,64 +19,137 @@ const (
 	round = consensus.Round(1_800_000_000)
 )
 
+// The delays of rules 5.3 and 5.4. They are repeated here, so that a change to the rule's own constants fails a test.
+const (
+	waitForQuorum      = stage * 3 / 4 // from the node's observation to the stall
+	waitForCertificate = 2 * stage     // from a quorum of observations to the stall
+	waitForCopies      = 2 * stage     // added to either if no peer can have dropped copies
+	maxHold            = 15 * stage
+	maxHoldForWrite    = 500 * ms
+	earliestRequest    = time.Second
+	firstPause         = 500 * ms // between requests
+)
+
+// The attempt that the tests share. All times count from its start.
+const (
+	attemptLength = 15 * time.Second
+	observed      = 75 * ms  // when the node observes
+	quorumReached = 200 * ms // when it has a quorum of observations, in the tests that give it one
+	beforeStall   = 300 * ms // an arbitrary time after those two, and before any stall
+
+	stallWithoutQuorum = observed + waitForQuorum
+	stallWithQuorum    = quorumReached + waitForCertificate
+)
+
 func at(d time.Duration) time.Time { return round.Start().Add(d) }
 
-// waiting describes an attempt in which the node observed after 75 ms, and has no quorum of observations.
+// waiting returns the facts of a node that has observed but has no quorum of observations, while all members hear all.
 func waiting(now time.Duration) forwarding.Facts {
 	return forwarding.Facts{
-		Now: at(now), AllHearAll: true, Unfinished: true, Start: at(0), End: at(15 * time.Second),
+		Now: at(now), AllHearAll: true, Unfinished: true, Start: at(0), End: at(attemptLength),
 		Progress: consensus.Progress{
-			Attempt: consensus.Attempt{Round: round}, Observed: at(75 * ms), Expected: true,
+			Attempt: consensus.Attempt{Round: round}, Observed: at(observed), Expected: true,
 		},
 	}
 }
 
 func TestRuleHoldsCopiesUntilAttemptFinishesOrStalls(t *testing.T) {
 	t.Parallel()
-	type facts = forwarding.Facts
-	noQuorum := func(*facts) {}
-	quorum := func(f *facts) { f.Progress.Quorum = at(200 * ms) }
+	const (
+		never        = time.Duration(0)
+		shortAttempt = 600 * ms // its last third begins before it can stall
+		lastThird    = shortAttempt * 2 / 3
+	)
+	// Each case applies some of these changes to the facts from waiting.
+	type change = func(*forwarding.Facts)
+	var (
+		quorum           = func(f *forwarding.Facts) { f.Progress.Quorum = at(quorumReached) }
+		nothingToSign    = func(f *forwarding.Facts) { f.Progress.Expected = false }
+		earlyObservation = func(f *forwarding.Facts) { f.Progress.Observed = at(-3 * time.Second) }
+		short            = func(f *forwarding.Facts) { f.End = at(shortAttempt) }
+		finished         = func(f *forwarding.Facts) { f.Unfinished = false }
+		copiesNeeded     = func(f *forwarding.Facts) { f.AllHearAll = false }
+		writing          = func(f *forwarding.Facts) { f.Writing = true }
+		journalFails     = func(f *forwarding.Facts) { f.Unwritable = true }
+		busy             = func(f *forwarding.Facts) { f.Shedding = true }
+	)
 	for name, c := range map[string]struct {
-		now  time.Duration
-		edit func(*facts)
-		want forwarding.Verdict
-		next time.Duration // 0 for never
+		now     time.Duration
+		changes []change
+		want    forwarding.Verdict
+		next    time.Duration // when the rule wants to decide again
 	}{
-		"observations are arriving": {449 * ms, noQuorum, forwarding.Hold, 450 * ms},
-		"they have stopped":         {450 * ms, noQuorum, forwarding.Forward, 1000 * ms},
-		"a quorum":                  {1199 * ms, quorum, forwarding.Hold, 1200 * ms},
-		"no certificate follows":    {1200 * ms, quorum, forwarding.Forward, 1700 * ms},
+		"observations are arriving": {
+			now:  stallWithoutQuorum - ms,
+			want: forwarding.Hold, next: stallWithoutQuorum,
+		},
+		"observations have stopped": {
+			now:  stallWithoutQuorum,
+			want: forwarding.Forward, next: earliestRequest,
+		},
+		"a quorum": {
+			now: stallWithQuorum - ms, changes: []change{quorum},
+			want: forwarding.Hold, next: stallWithQuorum,
+		},
+		"no certificate follows a quorum": {
+			now: stallWithQuorum, changes: []change{quorum},
+			want: forwarding.Forward, next: stallWithQuorum + firstPause, // the first request is due at once
+		},
 		"nothing to sign": {
-			1200 * ms, func(f *facts) { quorum(f); f.Progress.Expected = false }, forwarding.Forward, 0,
+			now: stallWithQuorum, changes: []change{quorum, nothingToSign},
+			want: forwarding.Forward, next: never,
 		},
-		"an early observation": {
-			0, func(f *facts) { f.Progress.Observed = at(-3 * time.Second) }, forwarding.Hold, 375 * ms,
+		"an observation from before the attempt": {
+			now: 0, changes: []change{earlyObservation},
+			want: forwarding.Hold, next: waitForQuorum,
 		},
-		"finished":              {300 * ms, func(f *facts) { f.Unfinished = false }, forwarding.Drop, 0},
-		"a member needs copies": {300 * ms, func(f *facts) { f.AllHearAll = false }, forwarding.Forward, 1450 * ms},
+		"finished": {
+			now: beforeStall, changes: []change{finished},
+			want: forwarding.DropHeld, next: never,
+		},
+		"a member needs copies": {
+			now: beforeStall, changes: []change{copiesNeeded},
+			want: forwarding.Forward, next: stallWithoutQuorum + waitForCopies,
+		},
 		"a quorum, and a member needs copies": {
-			1200 * ms, func(f *facts) { quorum(f); f.AllHearAll = false }, forwarding.Forward, 2200 * ms,
+			now: stallWithQuorum, changes: []change{quorum, copiesNeeded},
+			want: forwarding.Forward, next: stallWithQuorum + waitForCopies,
 		},
 		"finished, but a member needs copies": {
-			300 * ms, func(f *facts) { f.Unfinished, f.AllHearAll = false, false }, forwarding.Forward, 0,
+			now: beforeStall, changes: []change{finished, copiesNeeded},
+			want: forwarding.Forward, next: never,
 		},
 		"finished, but not written": {
-			300 * ms, func(f *facts) { f.Unfinished, f.Writing = false, true }, forwarding.Hold, 800 * ms,
+			now: beforeStall, changes: []change{finished, writing},
+			want: forwarding.Hold, next: beforeStall + maxHoldForWrite,
 		},
 		"writing, while another attempt is unfinished": {
-			300 * ms, func(f *facts) { quorum(f); f.Writing = true }, forwarding.Hold, 800 * ms,
+			now: beforeStall, changes: []change{quorum, writing},
+			want: forwarding.Hold, next: beforeStall + maxHoldForWrite,
 		},
 		"finished, but the journal fails": {
-			300 * ms, func(f *facts) { f.Unfinished, f.Unwritable = false, true }, forwarding.Forward, 0,
+			now: beforeStall, changes: []change{finished, journalFails},
+			want: forwarding.Forward, next: never,
 		},
-		"the last third is near": {300 * ms, func(f *facts) { f.End = at(600 * ms) }, forwarding.Hold, 400 * ms},
-		"the last third":         {400 * ms, func(f *facts) { f.End = at(600 * ms) }, forwarding.Forward, 450 * ms},
-		"shedding":               {300 * ms, func(f *facts) { f.Shedding, f.AllHearAll = true, false }, forwarding.Shed, 450 * ms},
+		"the last third is near": {
+			now: beforeStall, changes: []change{short},
+			want: forwarding.Hold, next: lastThird,
+		},
+		"the last third": {
+			now: lastThird, changes: []change{short},
+			want: forwarding.Forward, next: stallWithoutQuorum,
+		},
+		"busy, although a member needs copies": {
+			now: beforeStall, changes: []change{busy, copiesNeeded},
+			want: forwarding.DropAll, next: stallWithoutQuorum,
+		},
 	} {
 		f := waiting(c.now)
-		c.edit(&f)
+		for _, apply := range c.changes {
+			apply(&f)
+		}
 		var next time.Time
-		if c.next > 0 {
+		if c.next != never {
 			next = at(c.next)
 		}
 		if got := (&forwarding.Rule{Stage: stage}).Decide(f); got.Copies != c.want || !got.Next.Equal(next) {
@@ -88,8 +161,8 @@ func TestRuleHoldsCopiesUntilAttemptFinishesOrStalls(t *testing.T) {
 func TestStallLastsUntilNextAttempt(t *testing.T) {
 	t.Parallel()
 	rule := forwarding.Rule{Stage: stage}
-	rule.Decide(waiting(450 * ms))
-	f := waiting(600 * ms)
+	rule.Decide(waiting(stallWithoutQuorum))
+	f := waiting(stallWithoutQuorum + 150*ms)
 	f.Progress.Quorum = f.Now
 	if got := rule.Decide(f).Copies; got != forwarding.Forward {
 		t.Errorf("after a late quorum: got verdict %d, want Forward", got)
@@ -100,7 +173,7 @@ func TestStallLastsUntilNextAttempt(t *testing.T) {
 	}
 }
 
-func TestQuorumPutsOffStallUnlessObservationArrivedAsCopy(t *testing.T) {
+func TestQuorumPostponesStallUnlessObservationArrivedAsCopy(t *testing.T) {
 	t.Parallel()
 	observer, other := signing.Address{1}, signing.Address{2}
 	observation, err := proto.Marshal(&wire.Observation{Observer: observer[:], Round: uint64(round)})
@@ -112,14 +185,14 @@ func TestQuorumPutsOffStallUnlessObservationArrivedAsCopy(t *testing.T) {
 		data            []byte
 		arrived, stalls time.Duration
 	}{
-		"the original":                 {observer, observation, 200 * ms, 1200 * ms},
-		"a copy":                       {other, observation, 200 * ms, 450 * ms},
-		"a copy in an earlier attempt": {other, observation, -time.Second, 1200 * ms},
-		"an empty message":             {other, nil, 200 * ms, 1200 * ms},
+		"the original":                 {observer, observation, quorumReached, stallWithQuorum},
+		"a copy":                       {other, observation, quorumReached, stallWithoutQuorum},
+		"a copy in an earlier attempt": {other, observation, -time.Second, stallWithQuorum},
+		"an empty message":             {other, nil, quorumReached, stallWithQuorum},
 	} {
 		rule := forwarding.Rule{Stage: stage}
 		rule.NoteObservation(at(c.arrived), c.sender, c.data)
-		f := waiting(200 * ms)
+		f := waiting(quorumReached)
 		f.Progress.Quorum = f.Now
 		if got := rule.Decide(f); got.Copies != forwarding.Hold || !got.Next.Equal(at(c.stalls)) {
 			t.Errorf("%s: got verdict %d until %v, want Hold until %v", name, got.Copies, got.Next, at(c.stalls))
@@ -133,12 +206,13 @@ func TestNoCopyIsHeldForMoreThanFifteenStages(t *testing.T) {
 	var forwarded []time.Duration
 	for now := time.Duration(0); now < 20*time.Second; now += stage {
 		f := waiting(now)
-		f.Start, f.End, f.Progress.Observed = f.Now, f.Now.Add(15*time.Second), f.Now // one attempt follows another
+		f.Start, f.End, f.Progress.Observed = f.Now, f.Now.Add(attemptLength), f.Now // one attempt follows another
 		if rule.Decide(f).Copies == forwarding.Forward {
 			forwarded = append(forwarded, now)
 		}
 	}
-	if want := []time.Duration{15 * stage, 31 * stage}; !slices.Equal(forwarded, want) {
+	const secondHoldBegins = maxHold + stage // at the first decision after the copies were forwarded
+	if want := []time.Duration{maxHold, secondHoldBegins + maxHold}; !slices.Equal(forwarded, want) {
 		t.Errorf("forwarded after %v, want %v", forwarded, want)
 	}
 }
@@ -147,11 +221,16 @@ func TestNoCopyIsHeldForMoreThanFifteenStages(t *testing.T) {
 func TestSlowWriteReleasesCopies(t *testing.T) {
 	t.Parallel()
 	rule := forwarding.Rule{Stage: stage}
-	rule.Decide(waiting(100 * ms))
+	const holdBegins, writeBegins = 100 * ms, 200 * ms
+	rule.Decide(waiting(holdBegins))
 	for _, step := range []struct {
 		now  time.Duration
 		want forwarding.Verdict
-	}{{200 * ms, forwarding.Hold}, {699 * ms, forwarding.Hold}, {700 * ms, forwarding.Forward}} {
+	}{
+		{writeBegins, forwarding.Hold},
+		{writeBegins + maxHoldForWrite - ms, forwarding.Hold},
+		{writeBegins + maxHoldForWrite, forwarding.Forward},
+	} {
 		f := forwarding.Facts{Now: at(step.now), AllHearAll: true, Writing: true}
 		if got := rule.Decide(f).Copies; got != step.want {
 			t.Errorf("after %v: got verdict %d, want %d", step.now, got, step.want)
@@ -162,12 +241,13 @@ func TestSlowWriteReleasesCopies(t *testing.T) {
 func TestRequestsAreRepeatedForOneMoreAttemptAfterHolding(t *testing.T) {
 	t.Parallel()
 	rule := forwarding.Rule{Stage: stage}
+	const firstRequest = 2 * time.Second // after even the latest stall, stallWithoutQuorum + waitForCopies
 	for i, want := range []bool{true, true, false} {
-		f := waiting(2 * time.Second)
+		f := waiting(firstRequest)
 		f.Progress.Attempt.Round += consensus.Round(i)
 		f.AllHearAll = i == 0
 		rule.Decide(f)
-		f.Now = at(3 * time.Second)
+		f.Now = at(firstRequest + 2*firstPause) // a second request would be overdue
 		if got := rule.Decide(f).Ask; got != want {
 			t.Errorf("%d attempts after holding: repeated = %t, want %t", i, got, want)
 		}
@@ -176,32 +256,41 @@ func TestRequestsAreRepeatedForOneMoreAttemptAfterHolding(t *testing.T) {
 
 func TestRequestsAreRepeatedOnlyIfCertificateIsLikely(t *testing.T) {
 	t.Parallel()
-	repeated := []time.Duration{1000 * ms, 1500 * ms, 2500 * ms, 4500 * ms, 8500 * ms}
-	patient := []time.Duration{1450 * ms, 1950 * ms, 2950 * ms, 4950 * ms, 8950 * ms}
+	// The pauses double, and a sixth request would fall after the end of the attempt.
+	repeatedFrom := func(first time.Duration) []time.Duration {
+		return []time.Duration{
+			first,
+			first + firstPause,
+			first + (1+2)*firstPause,
+			first + (1+2+4)*firstPause,
+			first + (1+2+4+8)*firstPause,
+		}
+	}
+	const lateStall = stallWithoutQuorum + waitForCopies // the stall if no peer can have dropped copies
 	for name, c := range map[string]struct {
-		heldUntil time.Duration
+		heldUntil time.Duration // until then, all members hear all
 		attempt   uint64
 		proposed  bool
 		want      []time.Duration
 	}{
-		"held":            {time.Minute, 0, false, repeated},
-		"held at first":   {300 * ms, 0, false, repeated},
-		"never held":      {0, 0, false, patient[:1]},
-		"a later attempt": {time.Minute, 1, false, repeated},
-		"a report":        {0, 1, true, patient},
+		"held":                     {heldUntil: attemptLength, want: repeatedFrom(earliestRequest)},
+		"held at first":            {heldUntil: beforeStall, want: repeatedFrom(earliestRequest)},
+		"never held":               {want: []time.Duration{lateStall}},
+		"a later attempt":          {heldUntil: attemptLength, attempt: 1, want: repeatedFrom(earliestRequest)},
+		"never held, but a report": {attempt: 1, proposed: true, want: repeatedFrom(lateStall)},
 	} {
 		rule := forwarding.Rule{Stage: stage}
-		var asked []time.Duration
-		for now := 200 * ms; now < 15*time.Second; now += 10 * ms {
+		var requested []time.Duration
+		for now := 200 * ms; now < attemptLength; now += 10 * ms {
 			f := waiting(now)
 			f.AllHearAll, f.Progress.Attempt.Number = now < c.heldUntil, c.attempt
 			f.Progress.Proposed = c.proposed
 			if rule.Decide(f).Ask {
-				asked = append(asked, now)
+				requested = append(requested, now)
 			}
 		}
-		if !slices.Equal(asked, c.want) {
-			t.Errorf("%s: asked after %v, want %v", name, asked, c.want)
+		if !slices.Equal(requested, c.want) {
+			t.Errorf("%s: requested after %v, want %v", name, requested, c.want)
 		}
 	}
 }
