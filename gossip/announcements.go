@@ -10,14 +10,27 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Gossipsub announces each recent message up to 18 times, including the node's own, which it has already sent to
-// every peer. Each announcement wakes its receiver. The library has no option against that, so this file filters them
-// out of its streams.
+// This file stops a node from announcing its own messages to peers that it has already sent them to.
+//
+// An announcement, which gossipsub calls IHAVE, lists the IDs of recent messages, so that a peer outside the mesh can
+// request any that it has missed. That is useful for a forwarded message, which goes only to the mesh. But a node sends
+// its own messages to every peer, and gossipsub still announces each of them, typically to six peers at each of three
+// gossipsub heartbeats. Those 18 announcements are small, but each one wakes the process that receives it. In a healthy
+// network of 16 nodes, where nothing is forwarded, they would take about a quarter of the CPU time.
+//
+// The library has no option to leave out a node's own messages, and turning announcements off would lose the useful
+// ones too. So the node gives gossipsub streams that discard the useless announcements. A stream sees only encoded
+// bytes, which is why this file inspects raw frames.
+//
+// For example, a node that has forwarded nothing for a minute publishes an observation. Its established peers get the
+// observation and no announcement. A peer that connects a second later has missed the observation, and its stream is
+// new, so announcements to it pass. Once the node forwards any message, all announcements pass for the next 6 s.
 
-// cacheTime is the longest that gossipsub keeps a message for the peers that it announces it to; see meshParams.
-const cacheTime = 2 * maxTick
+// announceWindow is an upper bound on how long gossipsub keeps announcing a message. It keeps messages for two
+// heartbeats of maxTick in a small network, and for less time in any other; see meshParams.
+const announceWindow = 2 * maxTick
 
-// gossipHost is the host that gossipsub opens its streams with.
+// gossipHost is the host that gossipsub opens its streams with. It wraps each of them in a gossipStream.
 type gossipHost struct {
 	*Host
 	network *Network
@@ -31,37 +44,59 @@ func (h gossipHost) NewStream(ctx context.Context, id peer.ID, protocols ...prot
 	return gossipStream{Stream: s, network: h.network, opened: time.Now()}, nil
 }
 
+// gossipStream is an outgoing gossipsub stream to one peer.
 type gossipStream struct {
 	network.Stream
 	network *Network
 	opened  time.Time
 }
 
-// Write skips announcements if this stream has carried every message that they can refer to. That is so if the node
-// has forwarded none lately, and the stream isn't new. The library writes one frame per call.
+// Write discards a frame that contains only redundant announcements, and reports it as written. The library writes one
+// frame per call. A frame with any other content is sent unchanged, including its announcements.
 func (s gossipStream) Write(frame []byte) (int, error) {
-	sinceForward := time.Since(time.Unix(0, s.network.lastForward.Load()))
-	if min(sinceForward, time.Since(s.opened)) > cacheTime && onlyAnnounces(frame) {
+	if s.carriedAllRecentMessages() && onlyAnnounces(frame) {
 		return len(frame), nil
 	}
 	return s.Stream.Write(frame)
 }
 
-// onlyAnnounces reports whether a frame is a whole RPC that contains nothing but IHAVE entries.
-func onlyAnnounces(frame []byte) bool {
-	const rpcControl, controlIHave = 3, 1 // field numbers
-	rpc, length := protowire.ConsumeBytes(frame)
-	if length != len(frame) {
-		return false
-	}
-	control, rest, ok := cutField(rpc, rpcControl)
-	for ok && len(control) > 0 {
-		_, control, ok = cutField(control, controlIHave)
-	}
-	return ok && len(rest) == 0
+// carriedAllRecentMessages reports whether the peer has been sent every message that gossipsub could announce now. If
+// the node has forwarded nothing within announceWindow, those messages are all its own. If the stream has also been
+// open for that long, they all went out on it.
+func (s gossipStream) carriedAllRecentMessages() bool {
+	lastForward := time.Unix(0, s.network.lastForward.Load())
+	return time.Since(lastForward) > announceWindow && time.Since(s.opened) > announceWindow
 }
 
-// cutField returns the value of a message's first field and the fields after it, if the first has the given number.
+// Field numbers in gossipsub's rpc.proto.
+const (
+	controlField = 3 // RPC.control
+	ihaveField   = 1 // ControlMessage.ihave, which is repeated
+)
+
+// onlyAnnounces reports whether a frame contains nothing but announcements. A frame is a length followed by an RPC in
+// Protocol Buffers encoding. The RPC's only field must be its control message, and that must have only IHAVE entries.
+//
+// It reads just the tags and lengths, because decoding would copy every message that the node sends.
+func onlyAnnounces(frame []byte) bool {
+	rpc, length := protowire.ConsumeBytes(frame)
+	if length != len(frame) { // not exactly one whole frame
+		return false
+	}
+	control, otherFields, ok := cutField(rpc, controlField)
+	if !ok || len(otherFields) > 0 {
+		return false
+	}
+	for len(control) > 0 {
+		if _, control, ok = cutField(control, ihaveField); !ok {
+			return false
+		}
+	}
+	return true
+}
+
+// cutField splits an encoded message into the value of its first field and the remaining fields. ok is false unless the
+// first field is complete, is length-delimited and has the wanted number.
 func cutField(message []byte, want protowire.Number) (value, rest []byte, ok bool) {
 	number, kind, tagLength := protowire.ConsumeTag(message)
 	if number != want || kind != protowire.BytesType {

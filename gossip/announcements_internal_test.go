@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-func TestOnlyWholeFramesOfAnnouncementsAreSkipped(t *testing.T) {
+func TestOnlyWholeFramesOfAnnouncementsAreDiscarded(t *testing.T) {
 	t.Parallel()
 	ihave := []*pb.ControlIHave{{TopicID: new("a"), MessageIDs: []string{"1", "2"}}, {TopicID: new("b")}}
 	for name, c := range map[string]struct {
@@ -31,7 +31,7 @@ func TestOnlyWholeFramesOfAnnouncementsAreSkipped(t *testing.T) {
 		}
 		for length := range frame {
 			if onlyAnnounces(frame[:length]) {
-				t.Errorf("%s: the first %d bytes are skipped, want them sent", name, length)
+				t.Errorf("%s: the first %d bytes are discarded, want them sent", name, length)
 			}
 		}
 	}
