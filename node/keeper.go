@@ -225,5 +225,5 @@ func (k *keeper) isWriting() bool {
 // Statement returns what the node can say about its own signing (rule 7.6).
 func (k *keeper) Statement() finality.Statement { return k.attestations.Statement(k.Err()) }
 
-// Completed records that the journal has every member's certificates for some rounds.
-func (k *keeper) Completed(rounds finality.Span) { k.attestations.Completed(rounds) }
+// WitnessedByAll records that every member is a witness for some rounds, so the journal has all of their certificates.
+func (k *keeper) WitnessedByAll(rounds finality.Range) { k.attestations.WitnessedByAll(rounds) }

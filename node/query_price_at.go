@@ -46,13 +46,13 @@ func (n *Node) AnswerAt(
 		return row, false, time.Time{}, err
 	}
 
-	later := finality.Span{First: row.Round() + 1, Last: consensus.Round(at.Unix())} // a price there would replace it
+	later := finality.Range{First: row.Round() + 1, Last: consensus.Round(at.Unix())} // a price there would replace it
 	switch {
 	case row.CreatedTime.IsZero(): // pending
 	case n.roundContains(ctx, &row, at):
 		final = true
 	case !evidence.HasAll(later):
-		n.syncer.ConfirmSoon(later)
+		n.syncer.GatherWitnessesSoon(later)
 	case journalErr == nil && n.members.MayWrite(n.now()): // with an outdated roster, a catch-up ignores certificates
 		final = evidence.IsAlone() || !mayLack(row.Round(), n.policy.RoundAt(at))
 	}

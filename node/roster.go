@@ -77,7 +77,7 @@ func (r *rosterReconciler) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-r.rosterChanged:
-			r.syncer.SyncAllSoon() // for the certificates that the old roster made the node ignore
+			r.syncer.StartOverSoon() // for the certificates that the old roster made the node ignore
 		}
 	}
 }
@@ -161,7 +161,7 @@ func (r *rosterReconciler) shelve(ctx context.Context, failing []*consensus.Cert
 	if err := r.journal.Shelve(ctx, r.currentRound(), roots); err != nil {
 		return err
 	}
-	r.syncer.SyncAllSoon()
+	r.syncer.StartOverSoon()
 	log := logattr.WithCertificates(r.log, failing)
 	log.Info("certificates shelved after roster change", "certificates", len(roots))
 	return nil

@@ -1,19 +1,42 @@
-// Package catchup fetches the certificates that a node missed from its peers, and serves their requests in turn.
-// See rules 7.1 to 7.6 in docs/internals/protocol.md.
+// Package catchup fetches the certificates that a node missed from its peers, and serves their requests in turn. See
+// rules 7.1 to 7.6 in docs/internals/protocol.md.
+//
+// Gossip delivers a message only once, so a node that was stopped or cut off is missing certificates, and can't tell
+// which. It finds out in a catch-up: it tells one peer what it has for some rounds, and the peer responds with the rest. A
+// node can request the last 24 hours, but comparing them all every minute would be expensive. So it divides them into
+// pages of 300 rounds, and requests an older page only for a reason.
+//
+// A catch-up has a second purpose. The peer's response includes a statement about what the peer may have signed. Once the
+// node has that statement and the peer's certificates for some rounds, the peer is a witness for those rounds. Package
+// finality needs witnesses to call an answer final.
+//
+// For example, with one-minute rounds a page lasts five hours. A node was cut off at 05:00, and reconnects to a peer at
+// 12:00. It requests:
+//
+//  1. The newest page, 07:00 to 12:00. The response includes the peer's statement.
+//  2. The rest of its backlog, 00:00 to 07:00. That begins one page before its last catch-up with the peer, because the
+//     peer may have received earlier certificates late.
+//  3. One older page, in case there is a gap that it has no reason to suspect. If that page has a new certificate, it
+//     requests all older pages.
+//
+// The peer is then a witness from 00:00, or from earlier if it was one before. A catch-up with the same peer at 12:01 has
+// no backlog beyond the newest page, so it needs only steps 1 and 3.
+//
+// schedule.go decides when to catch up and with whom, and plan.go decides which rounds to request. This file carries out
+// those decisions, through the requests in request.go. completeness.go reports what the catch-ups have shown, round.go
+// requests single rounds, and server.go is the peer's side.
 package catchup
 
 import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"golang.org/x/time/rate"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
@@ -43,8 +66,8 @@ type Keeper interface {
 	KeepFetched(ctx context.Context, list []*consensus.Certificate) (int, error)
 	// Statement returns what the node can say about its own signing.
 	Statement() finality.Statement
-	// Completed is called when the journal has every member's certificates for some rounds.
-	Completed(rounds finality.Span)
+	// WitnessedByAll is called when every member is a witness for some rounds, so the journal has all of their certificates.
+	WitnessedByAll(rounds finality.Range)
 }
 
 // Config holds a Syncer's settings and dependencies.
@@ -53,7 +76,7 @@ type Config struct {
 	Self   signing.Address
 	// HasBootstrap is whether GP_BOOTSTRAPADDR is set, which means that the node isn't alone in an open network.
 	HasBootstrap bool
-	// Since is the round that the first catch-up with each peer goes back to.
+	// Since is the round from which the node may have missed certificates while it was stopped.
 	Since consensus.Round
 
 	Peers   Peers
@@ -69,115 +92,99 @@ type Config struct {
 // Syncer fetches missed certificates from peers and hands them to the keeper. It is safe for concurrent use.
 type Syncer struct {
 	Config
-	missed        chan missedRound  // capacity 1
-	overdue       chan overdueRound // capacity 1
-	syncRequested atomic.Bool       // set by SyncAllSoon
-	busy          sync.Map          // the peers that are reserved
+	missed  chan missedRound  // capacity 1
+	overdue chan overdueRound // capacity 1
+	busy    sync.Map          // the peers that are reserved
 
-	compared    atomic.Pointer[comparisons]
-	unconfirmed atomic.Uint64 // the oldest round that ConfirmSoon was called for, or 0
+	history     atomic.Pointer[history]
+	startOver   atomic.Bool   // set by StartOverSoon
+	awaitedFrom atomic.Uint64 // the oldest round for which a client awaits witnesses, or nothingAwaited
 }
 
-// Rule 7.4: a node queries two newly connected peers, one peer every minute, and two peers before each later
-// attempt. After a round whose last attempt ended without its certificate, it queries three peers, or one if
-// it is observing its pairs in rotation. It prefers members.
-const (
-	syncInterval        = time.Minute
-	syncPeers           = 2
-	syncPeersAfterMiss  = 3
-	syncPeersOverloaded = 1
-	// peerPoll is how often the syncer looks for new peers.
-	peerPoll = 3 * time.Second
-	// syncPage is the number of old rounds that a routine catch-up compares at a time. It covers a whole day if rounds
-	// last five minutes or more. Searching a day takes 20 minutes with 15-second rounds, and five hours with
-	// 1-second ones.
-	syncPage = 300
-	// maxCompared limits the peers whose last catch-up is remembered.
-	maxCompared = 256
-)
+// nothingAwaited means that no client is waiting for a final answer. It is later than every round, so any round that a
+// client does await is older.
+const nothingAwaited = finality.EndOfTime
 
 // New returns a Syncer. Call Run to start it.
 func New(cfg Config) *Syncer {
 	s := &Syncer{Config: cfg, missed: make(chan missedRound, 1), overdue: make(chan overdueRound, 1)}
-	s.compared.Store(newComparisons(cfg.Since))
+	s.history.Store(newHistory(cfg.Since))
+	s.awaitedFrom.Store(uint64(nothingAwaited))
 	return s
 }
 
-func (s *Syncer) currentTerm() roster.Term { return s.Policy.At(s.Now()) }
-
-// Run requests missed certificates from peers until ctx is canceled.
-//
-// A catch-up covers the rounds since the last one with the same peer, which repairs an outage or a partition at once.
-// Other gaps are rare, so the routine catch-ups search the older rounds one page at a time (rule 7.4).
-func (s *Syncer) Run(ctx context.Context) {
-	var requests sync.WaitGroup
-	defer requests.Wait()
-	requests.Go(func() { s.fetchMissed(ctx) })
-	requests.Go(func() { s.fetchOverdue(ctx) })
-	newcomers := rate.NewLimiter(rate.Every(syncInterval/syncPeers), syncPeers)
-	lastSync, page := time.Now(), 0
-	var lastWitnesses time.Time
-	var before []peer.ID
-	for global.Wait(ctx, global.UntilTick(peerPoll)) {
-		peers := s.syncCandidates()
-		syncRequested := s.syncRequested.Swap(false)
-		requested := 0 // how many peers to query
-		if syncRequested {
-			s.compared.Store(newComparisons(0)) // a catch-up in flight updates the old one
-			requested = syncPeers
-		}
-		var unconfirmed consensus.Round
-		if time.Since(lastWitnesses) >= syncInterval && s.unconfirmed.Load() != 0 {
-			unconfirmed, lastWitnesses = consensus.Round(s.unconfirmed.Swap(0)), time.Now()
-			requested = max(requested, s.currentTerm().Quorum, len(s.currentTerm().Members))
-		}
-		for i, id := range peers {
-			isRequested := i < requested
-			isNew := !slices.Contains(before, id)
-			takeNewcomer := isNew && newcomers.Allow()
-			isDue := time.Since(lastSync) >= syncInterval // true for the first peer at most
-			if !isRequested && !takeNewcomer && !isDue {
-				continue
-			}
-			lastSync = time.Now()
-			c, counter := s.compared.Load(), page
-			requests.Go(func() {
-				s.catchUp(ctx, id, c, counter, unconfirmed)
-				if rounds, ok := s.Evidence().HeardFromEveryone(); ok {
-					s.Keeper.Completed(rounds)
-				}
-			})
-			if isDue {
-				page++
-			}
-		}
-		before = peers
-	}
+// history holds the last successful catch-up with each peer. A catch-up that fails leaves it unchanged, so the next one
+// with that peer makes up for it.
+type history struct {
+	byPeer *lru.Cache[peer.ID, pastCatchUp]
+	// firstSince is where the backlog begins in the first catch-up with a peer.
+	firstSince consensus.Round
 }
 
-// comparisons holds the last successful catch-up with each peer.
-type comparisons struct {
-	byPeer    *lru.Cache[peer.ID, comparison]
-	otherwise consensus.Round // for all other peers
-}
-
-// comparison is a successful catch-up.
-type comparison struct {
-	finality.Witness
-	// When it began, by both clocks, so that it stays usable after the wall clock is set back.
+// pastCatchUp is a successful catch-up.
+type pastCatchUp struct {
+	witness finality.Witness // the peer's statement, and the rounds that it is a witness for
+	// When the catch-up began, by both clocks, so that its age is known even after the wall clock is set back.
 	wall, monotonic time.Time
 }
 
-func newComparisons(otherwise consensus.Round) *comparisons {
-	byPeer, _ := lru.New[peer.ID, comparison](maxCompared) // only fails for a size below 1
-	return &comparisons{byPeer: byPeer, otherwise: otherwise}
+// maxHistory limits the peers in a history.
+const maxHistory = 256
+
+func newHistory(firstSince consensus.Round) *history {
+	byPeer, _ := lru.New[peer.ID, pastCatchUp](maxHistory) // only fails for a size below 1
+	return &history{byPeer: byPeer, firstSince: firstSince}
 }
 
-// SyncAllSoon makes Run forget its earlier catch-ups, and query two peers in its next pass.
-func (s *Syncer) SyncAllSoon() { s.syncRequested.Store(true) }
+// StartOverSoon makes Run forget its history, and with it all witnesses, and catch up with two peers in its next pass.
+// From then on, the first catch-up with each peer requests every page.
+func (s *Syncer) StartOverSoon() { s.startOver.Store(true) }
 
-// syncCandidates returns the topic peers in random order, members first.
-func (s *Syncer) syncCandidates() []peer.ID {
+// Run requests missed certificates from peers until ctx is canceled. Each catch-up runs in its own goroutine, so that a
+// slow peer doesn't delay the others.
+func (s *Syncer) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { s.fetchMissed(ctx) })
+	running.Go(func() { s.fetchOverdue(ctx) })
+
+	schedule := newSchedule(time.Now())
+	for global.Wait(ctx, global.UntilTick(passInterval)) {
+		for _, j := range s.dueJobs(schedule) {
+			h := s.history.Load()
+			running.Go(func() {
+				s.catchUp(ctx, j, h)
+				if rounds, ok := s.Evidence().WitnessedByAll(); ok {
+					s.Keeper.WitnessedByAll(rounds)
+				}
+			})
+		}
+	}
+}
+
+// dueJobs returns the catch-ups to start in this pass, including those that StartOverSoon and GatherWitnessesSoon have
+// asked for.
+func (s *Syncer) dueJobs(schedule *schedule) []job {
+	peers, now := s.membersFirst(), time.Now()
+	d := demand{awaitedFrom: nothingAwaited}
+	if s.startOver.Swap(false) {
+		s.history.Store(newHistory(finality.BeginningOfTime)) // a catch-up in flight updates the old one
+		d.peers = peersToStartOver
+	}
+	if s.oldestAwaited() != nothingAwaited && schedule.allowGathering(now) {
+		term := s.currentTerm()
+		d.peers = max(d.peers, len(term.Members), term.Quorum) // an open network has a quorum, but no list of members
+		d.awaitedFrom = consensus.Round(s.awaitedFrom.Swap(uint64(nothingAwaited)))
+	}
+	return schedule.choose(now, peers, d)
+}
+
+func (s *Syncer) oldestAwaited() consensus.Round { return consensus.Round(s.awaitedFrom.Load()) }
+
+func (s *Syncer) currentTerm() roster.Term { return s.Policy.At(s.Now()) }
+
+// membersFirst returns the connected peers in random order, except that members precede the others.
+func (s *Syncer) membersFirst() []peer.ID {
 	peers := s.Peers.TopicPeers()
 	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
 	term := s.currentTerm()
@@ -192,120 +199,84 @@ func (s *Syncer) syncCandidates() []peer.ID {
 	return append(members, others...)
 }
 
-// pages divides the rounds that a node wants into pages of syncPage rounds, counting back from the current round.
-type pages struct {
-	step   consensus.Round // the interval
-	oldest consensus.Round
-	recent consensus.Round // where the newest page begins
-}
-
-func (s *Syncer) pagesAt(now consensus.Round) pages {
-	p := pages{step: consensus.Round(s.Policy.Interval / time.Second), oldest: s.Policy.WantFrom(now)}
-	p.recent = p.before(now)
-	return p
-}
-
-func (p pages) length() consensus.Round { return syncPage * p.step }
-
-// before returns the first round of the page that ends with r.
-func (p pages) before(r consensus.Round) consensus.Round {
-	return max(p.oldest+p.length(), r-r%p.step) - p.length()
-}
-
-// older returns the last round of one of the older pages, which the counter selects in rotation.
-func (p pages) older(counter int) consensus.Round {
-	count := (p.recent - p.oldest + p.length() - 1) / p.length()
-	return p.recent - consensus.Round(counter)%count*p.length()
-}
-
-// catchUp requests the missing certificates of the newest page, of the rounds since the last catch-up with the peer,
-// and of one older page, which the counter selects in rotation. A gap in that page is unlikely to be the only one, so it
-// then requests everything. The newest page goes first, so that a peer that never responds costs little.
+// catchUp fetches the certificates that a peer has and this node doesn't. If it succeeds, it adds the peer to the history
+// as a witness. If it fails, the certificates that it has fetched so far are still kept.
 //
-// For rule 7.6, it also goes back to unconfirmed, unless that is 0 or an earlier catch-up with the peer covered it.
-func (s *Syncer) catchUp(
-	ctx context.Context, id peer.ID, compared *comparisons, counter int, unconfirmed consensus.Round,
-) {
-	if !s.reserveWhenFree(ctx, id) {
-		s.Log.Debug("catch-up skipped because the peer is busy", "peer", id)
+// The newest page goes first, so that a peer that never responds costs only one small request.
+func (s *Syncer) catchUp(ctx context.Context, j job, h *history) {
+	if !s.reserveWhenFree(ctx, j.peer) {
+		s.Log.Debug("catch-up skipped because the peer is busy", "peer", j.peer)
 		return
 	}
-	defer s.release(id)
+	defer s.release(j.peer)
 
-	result := comparison{wall: s.Now(), monotonic: time.Now()}
-	now := s.Policy.RoundAt(result.wall)
-	p := s.pagesAt(now)
-	newest := s.fetchRange(ctx, id, p.recent, now)
+	wall, monotonic := s.Now(), time.Now()
+	pages := pagesAt(&s.Policy, s.Policy.RoundAt(wall))
+	newest := s.fetch(ctx, j.peer, pages.newestRequest())
 	if !newest.ok {
 		return
 	}
-	result.Statement = newest.statement
-	if p.recent == p.oldest {
-		compared.byPeer.Add(id, result)
-		return
-	}
 
-	since, fetchedOld := compared.otherwise, 0
-	result.From = p.recent
-	if last, found := compared.byPeer.Get(id); found {
-		since = s.Policy.RoundAt(last.wall)
-		if result.Before > last.Before { // the new statement also counts for the rounds in between
-			since = min(since, last.Before)
+	witness := finality.Witness{Statement: newest.statement, From: pages.newestFrom}
+	if pages.hasOlder() {
+		p := plan{pages: pages, statement: newest.statement, since: h.firstSince, awaitedFrom: j.awaitedFrom, turn: j.turn}
+		if last, found := h.byPeer.Get(j.peer); found {
+			p.since, p.previous = s.Policy.RoundAt(last.wall), &last.witness
 		}
-		result.From, fetchedOld = s.renewWitness(ctx, id, p, last.Witness, result.Statement)
-	}
-	if since > now { // the clock was set back
-		since = 0
-	}
-	if unconfirmed != 0 && unconfirmed < result.From {
-		since = min(since, unconfirmed)
-	}
-	if since < p.recent+p.length()/2 { // the rounds just before since may have reached the peer later
-		if !s.fetchRange(ctx, id, p.before(since), p.recent).ok {
+		var ok bool
+		if witness.From, ok = s.fetchOlderPages(ctx, j.peer, p); !ok {
 			return
 		}
-		result.From = min(result.From, p.before(since))
 	}
-	if result.From <= p.oldest { // older rounds are left to the gap finder
-		result.From = 0
+	if witness.From <= pages.oldest { // no request can go back further, and older rounds are left to the gap finder
+		witness.From = finality.BeginningOfTime
 	}
-
-	until := p.older(counter)
-	older := s.fetchRange(ctx, id, p.before(until), until)
-	if fetchedOld+older.fetched > 0 {
-		older = s.fetchRange(ctx, id, p.oldest, p.recent)
-	}
-	if older.ok {
-		compared.byPeer.Add(id, result)
-	}
+	h.byPeer.Add(j.peer, pastCatchUp{witness: witness, wall: wall, monotonic: monotonic})
 }
 
-// renewWitness keeps a peer a witness under its next statement (rule 7.6), by requesting the rounds that it has settled
-// since its last one. It returns the oldest round for which the peer is now a witness, and the number of new
-// certificates.
+// fetchOlderPages sends a plan's requests. It returns the oldest round that the peer is a witness for, and whether the
+// catch-up succeeded.
+func (s *Syncer) fetchOlderPages(ctx context.Context, id peer.ID, p plan) (witnessFrom consensus.Round, ok bool) {
+	witnessFrom, gaps := p.pages.newestFrom, 0
+	if p.previous != nil {
+		witnessFrom, gaps = s.updateWitness(ctx, id, p)
+	}
+
+	// Certificates in the backlog are expected, so they don't count as gaps.
+	if backlog, needed := p.backlogRequest(witnessFrom); needed {
+		if !s.fetch(ctx, id, backlog).ok {
+			return witnessFrom, false
+		}
+		witnessFrom = min(witnessFrom, backlog.first)
+	}
+
+	// A search only repairs gaps. The peer doesn't become a witness for the rounds that it covers.
+	search := s.fetch(ctx, id, p.routineSearchRequest())
+	if gaps += search.fetched; gaps > 0 {
+		search = s.fetch(ctx, id, p.fullSearchRequest())
+	}
+	return witnessFrom, search.ok
+}
+
+// updateWitness fetches what the node needs in order to apply a peer's new statement to older rounds (rule 7.6). It
+// returns the oldest round that the peer is a witness for, and the number of new certificates. A request that fails here
+// doesn't fail the catch-up. It only leaves the peer a witness for fewer rounds.
 //
-// After a crash, this node can settle its own rounds only once every member is a witness for them. Until then, each call
-// goes back one more page.
-func (s *Syncer) renewWitness(
-	ctx context.Context, id peer.ID, p pages, last finality.Witness, next finality.Statement,
-) (from consensus.Round, fetched int) {
-	fetch := func(first, until consensus.Round) (ok bool) {
-		first, until = max(first, p.oldest), min(until, p.recent-1)
-		if first > until {
-			return true
-		}
-		o := s.fetchRange(ctx, id, first-first%p.step, until-until%p.step+p.step)
-		fetched += o.fetched
-		return o.ok
+// Suppose that the peer is a witness from 00:00, and its previous statement listed the round of 03:00 as unsettled. If
+// the new statement doesn't, the peer may have obtained a certificate for 03:00. The node must fetch that round before it
+// relies on the new statement, or it could conclude that nothing was signed at 03:00.
+func (s *Syncer) updateWitness(ctx context.Context, id peer.ID, p plan) (witnessFrom consensus.Round, fetched int) {
+	settled := s.fetch(ctx, id, p.settledRequests()...)
+	if !settled.ok {
+		return p.pages.newestFrom, settled.fetched
 	}
-	for _, settled := range next.SettledSince(last.Statement) {
-		if !fetch(max(settled.First, last.From), settled.Last) {
-			return p.recent, fetched
-		}
+
+	// The node's own statement is read only here, because the certificates above may have settled some of its rounds.
+	requests, extendedFrom := p.extensionRequests(s.Keeper.Statement())
+	extension := s.fetch(ctx, id, requests...)
+	fetched = settled.fetched + extension.fetched
+	if !extension.ok {
+		return p.previous.From, fetched
 	}
-	further := min(last.From, p.before(last.From))
-	if s.Keeper.Statement().HasUnsettled(finality.Span{First: p.oldest, Last: last.From}) && fetch(further, last.From) {
-		return further, fetched
-	}
-	return last.From, fetched
+	return extendedFrom, fetched
 }

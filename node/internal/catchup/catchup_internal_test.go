@@ -19,7 +19,7 @@ import (
 )
 
 // firstPass is long enough for the syncer to query its new peers.
-const firstPass = peerPoll + time.Second
+const firstPass = passInterval + time.Second
 
 func TestStartingNodeFetchesTheLastDay(t *testing.T) {
 	t.Parallel()
@@ -49,18 +49,18 @@ func TestRoutineCatchUpsFindAnOldGap(t *testing.T) {
 		p.keep(t, n.signed(22*time.Hour))
 		n.runFor(firstPass)
 		n.wantKept(0)
-		n.runFor(5 * syncInterval)
+		n.runFor(5 * routineInterval)
 		n.wantKept(1)
 	})
 }
 
-func TestSyncAllSoonFindsAnOldGapAtOnce(t *testing.T) {
+func TestStartOverSoonFindsAnOldGapAtOnce(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		p := n.connect(n.Roster[1])
 		n.runFor(firstPass)
 		p.keep(t, n.signed(22*time.Hour))
-		n.syncer.SyncAllSoon()
+		n.syncer.StartOverSoon()
 		n.runFor(firstPass)
 		n.wantKept(1)
 	})
@@ -176,7 +176,7 @@ func TestOverloadedNodeRequestsMissedRoundFromOnePeer(t *testing.T) {
 	})
 }
 
-func (n *testNetwork) wantAll(situation string, rounds finality.Span, want bool) {
+func (n *testNetwork) wantAll(situation string, rounds finality.Range, want bool) {
 	n.t.Helper()
 	if got := n.syncer.Evidence().HasAll(rounds); got != want {
 		n.t.Errorf("%s: HasAll = %t, want %t", situation, got, want)
@@ -187,32 +187,32 @@ func (n *testNetwork) wantAll(situation string, rounds finality.Span, want bool)
 func TestEvidenceNeedsEnoughStatementsAndAJournal(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(_ *testing.T, n *testNetwork) {
-		rounds := finality.Span{First: n.start - 600, Last: n.start - 300}
+		rounds := finality.Range{First: n.start - 600, Last: n.start - 300}
 		n.connect(n.Roster[1])
 		n.connect(signing.Address{1})
 		n.runFor(firstPass)
 		n.wantAll("a member and a non-member", rounds, false)
 
 		signer := n.connect(n.Roster[2])
-		signer.unsettled = []finality.Span{{First: n.start - 420, Last: n.start - 420}}
-		n.syncer.ConfirmSoon(rounds)
+		signer.unsettled = []finality.Range{{First: n.start - 420, Last: n.start - 420}}
+		n.syncer.GatherWitnessesSoon(rounds)
 		n.runFor(firstPass)
 		n.wantAll("the second member attested", rounds, false)
-		n.wantAll("after its attestation", finality.Span{First: n.start - 360, Last: n.start - 300}, true)
-		n.wantAll("the current round", finality.Span{First: n.start, Last: n.start}, false)
+		n.wantAll("after its attestation", finality.Range{First: n.start - 360, Last: n.start - 300}, true)
+		n.wantAll("the current round", finality.Range{First: n.start, Last: n.start}, false)
 
 		n.own.fault = errors.New("disk is full")
-		n.wantAll("journal failure", finality.Span{First: n.start - 360, Last: n.start - 300}, false)
+		n.wantAll("journal failure", finality.Range{First: n.start - 360, Last: n.start - 300}, false)
 	})
 }
 
 func TestMembersWithoutStatementsCountOnlyIfAllRespond(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(_ *testing.T, n *testNetwork) {
-		rounds := finality.Span{First: n.start - 600, Last: n.start - 300}
+		rounds := finality.Range{First: n.start - 600, Last: n.start - 300}
 		for i, member := range n.Roster[1:] {
 			n.connect(member).respond = func(context.Context, peer.ID, []byte) ([]byte, error) { return foundWith() }
-			n.syncer.ConfirmSoon(rounds)
+			n.syncer.GatherWitnessesSoon(rounds)
 			n.runFor(firstPass)
 			n.wantAll(fmt.Sprint(i+1, " of 4 peers"), rounds, i == 3)
 		}
@@ -223,15 +223,15 @@ func TestMembersWithoutStatementsCountOnlyIfAllRespond(t *testing.T) {
 func TestEvidenceCoversOnlyTheRequestedRounds(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(_ *testing.T, n *testNetwork) {
-		n.syncer.compared.Store(newComparisons(n.start))
+		n.syncer.history.Store(newHistory(n.start))
 		missed := n.signed(20 * time.Hour)
-		rounds := finality.Span{First: missed.Round, Last: missed.Round}
+		rounds := finality.Range{First: missed.Round, Last: missed.Round}
 		n.connect(n.Roster[1], missed)
 		n.connect(n.Roster[2])
 		n.runFor(firstPass)
 		n.wantKept(0)
 		n.wantAll("after the routine catch-ups", rounds, false)
-		n.syncer.ConfirmSoon(rounds)
+		n.syncer.GatherWitnessesSoon(rounds)
 		n.runFor(firstPass)
 		n.wantKept(1)
 		n.wantAll("after a client has asked", rounds, true)
@@ -243,7 +243,7 @@ func TestCatchUpGoesBackToWhatPeerHasSettled(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		late, p := n.signed(20*time.Hour), n.connect(n.Roster[1])
-		p.unsettled = []finality.Span{{First: late.Round, Last: late.Round}}
+		p.unsettled = []finality.Range{{First: late.Round, Last: late.Round}}
 		n.runFor(firstPass)
 		p.keep(t, late)
 		p.unsettled = nil
@@ -257,10 +257,10 @@ func TestCatchUpRepeatsOnlyWhatPeerHasSettled(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		p := n.connect(n.Roster[1])
-		p.unsettled = []finality.Span{{Last: n.start - 14*3600}, {First: n.start - 60, Last: n.start - 60}}
+		p.unsettled = []finality.Range{{Last: n.start - 14*3600}, {First: n.start - 60, Last: n.start - 60}}
 		n.runFor(firstPass)
 		p.keep(t, n.signed(22*time.Hour), n.signed(12*time.Hour)) // not among the settled rounds
-		p.unsettled = []finality.Span{{Last: n.start - 16*3600}}
+		p.unsettled = []finality.Range{{Last: n.start - 16*3600}}
 		n.runFor(firstPass)
 		n.wantKept(0)
 	})
@@ -271,8 +271,8 @@ func TestCatchUpRepeatsOnlyWhatPeerHasSettled(t *testing.T) {
 func TestRoutineCatchUpsCoverTheDayPageByPage(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, n *testNetwork) {
-		n.syncer.compared.Store(newComparisons(n.start))
-		n.own.unsettled = []finality.Span{{Last: n.start}}
+		n.syncer.history.Store(newHistory(n.start))
+		n.own.unsettled = []finality.Range{{Last: n.start}}
 		p := n.connect(n.Roster[1], n.signed(23*time.Hour))
 		n.runFor(firstPass)
 		for _, want := range []consensus.Round{n.start - 5*3600, n.start - 10*3600, n.start - 15*3600, n.start - 20*3600} {
@@ -292,7 +292,7 @@ func TestRoutineCatchUpsCoverTheDayPageByPage(t *testing.T) {
 func TestCatchUpAfterCleanRestartRequestsOnlyTwoPages(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, n *testNetwork) {
-		n.syncer.compared.Store(newComparisons(n.start))
+		n.syncer.history.Store(newHistory(n.start))
 		p := n.connect(n.Roster[1])
 		n.runFor(firstPass)
 		n.runFor(firstPass)
@@ -306,7 +306,7 @@ func TestGapInSettledRoundsLeadsToTheOtherGaps(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, n *testNetwork) {
 		late, p := n.signed(7*time.Hour), n.connect(n.Roster[1])
-		p.unsettled = []finality.Span{{First: late.Round, Last: late.Round}}
+		p.unsettled = []finality.Range{{First: late.Round, Last: late.Round}}
 		n.runFor(firstPass)
 		p.keep(t, late, n.signed(22*time.Hour))
 		p.unsettled = nil
@@ -333,10 +333,10 @@ func TestCatchUpGoesBackWhenPeersJournalRecovers(t *testing.T) {
 func TestFailedRequestOnlyLimitsTheCoveredRounds(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T, n *testNetwork) {
-		n.syncer.compared.Store(newComparisons(n.start))
-		n.own.unsettled = []finality.Span{{Last: n.start}}
+		n.syncer.history.Store(newHistory(n.start))
+		n.own.unsettled = []finality.Range{{Last: n.start}}
 		p := n.connect(n.Roster[1])
-		p.unsettled = []finality.Span{{First: n.start - 7*3600, Last: n.start - 7*3600}}
+		p.unsettled = []finality.Range{{First: n.start - 7*3600, Last: n.start - 7*3600}}
 		n.runFor(firstPass)
 		n.runFor(firstPass)
 		serve := p.respond
@@ -364,8 +364,8 @@ func TestFailedRequestOnlyLimitsTheCoveredRounds(t *testing.T) {
 func TestReleasesCanIgnoreTheLongestStatement(t *testing.T) {
 	t.Parallel()
 	const lastRound = 1 << 40
-	longest := slices.Repeat([]finality.Span{{First: lastRound, Last: lastRound}}, finality.MaxUnsettled)
-	data, err := encodeStatement(finality.Statement{Before: lastRound, Unsettled: longest})
+	longest := slices.Repeat([]finality.Range{{First: lastRound, Last: lastRound}}, finality.MaxUnsettled)
+	data, err := encodeStatement(finality.Statement{ClosedBefore: lastRound, Unsettled: longest})
 	if limit := consensus.WireSize(0); err != nil || len(data) > limit {
 		t.Errorf("got %d bytes and error %v, want at most %d bytes", len(data), err, limit)
 	}

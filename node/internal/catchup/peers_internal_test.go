@@ -46,7 +46,7 @@ type fakeKeeper struct {
 	journal   *store.Journal
 	term      store.Term
 	fault     error
-	unsettled []finality.Span
+	unsettled []finality.Range
 }
 
 func (k *fakeKeeper) KeepFetched(ctx context.Context, list []*consensus.Certificate) (int, error) {
@@ -54,13 +54,13 @@ func (k *fakeKeeper) KeepFetched(ctx context.Context, list []*consensus.Certific
 	return len(kept), err
 }
 
-func (*fakeKeeper) Completed(finality.Span) {}
+func (*fakeKeeper) WitnessedByAll(finality.Range) {}
 
 func (k *fakeKeeper) Statement() finality.Statement {
 	if k.fault != nil {
-		return finality.Statement{Before: 1}
+		return finality.Statement{ClosedBefore: finality.NothingClosed}
 	}
-	return finality.Statement{Before: consensus.Round(time.Now().Unix()), Unsettled: k.unsettled}
+	return finality.Statement{ClosedBefore: consensus.Round(time.Now().Unix()), Unsettled: k.unsettled}
 }
 
 func newKeeper(t *testing.T, term store.Term) *fakeKeeper {

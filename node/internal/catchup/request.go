@@ -16,12 +16,15 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/logattr"
 )
 
+// This file requests a range of rounds from one peer, and validates the responses (rules 7.1 and 7.2).
+
 const (
 	// busyPatience is how long a catch-up waits for a busy peer. It outlasts a starting node's request for the current
 	// round. The next catch-up is a minute away, and may pick a peer that is also behind.
 	busyPatience = 10 * time.Second
 	busyPoll     = 100 * time.Millisecond
-	// maxOvertaken limits the responses for one range that have only known certificates.
+	// maxOvertaken limits the responses for one range that have only known certificates. That happens when another peer
+	// delivers them first. At the limit, the request for the range fails.
 	maxOvertaken = 8
 )
 
@@ -49,37 +52,62 @@ func (s *Syncer) isReserved(id peer.ID) bool {
 
 func (s *Syncer) release(id peer.ID) { s.busy.Delete(id) }
 
-// outcome is the result of one or more exchanges with a peer.
+// noRound stands for the round of a certificate when there is no certificate.
+const noRound consensus.Round = 0
+
+// outcome is the result of one or more exchanges with a peer. An exchange is one Want and its Found.
 type outcome struct {
 	ok        bool
 	fetched   int                // the number of new certificates
-	last      consensus.Round    // the round of the last valid certificate, new or not
-	statement finality.Statement // from the first response
+	statement finality.Statement // from the first response, so that everything fetched is at least as recent
 }
 
-// fetchRange requests a range of rounds from a peer (rule 7.1). If the peer has a round of another interval, it
-// continues from there with a step that divides both. A smaller step may need several requests for the range. The
-// caller must have reserved the peer.
-func (s *Syncer) fetchRange(ctx context.Context, id peer.ID, oldest, until consensus.Round) (total outcome) {
-	grid := s.Policy
-	var overtaken []consensus.Round // the last rounds of responses with nothing new
-	for ctx.Err() == nil && len(overtaken) < maxOvertaken {
-		from := max(oldest, grid.WantFrom(until))
-		o := s.syncWithPeer(ctx, id, &grid, from, until)
-		if total.statement.Before == 0 {
+// fetch sends requests to a peer in order, and stops at the first one that fails. The caller must have reserved the peer.
+func (s *Syncer) fetch(ctx context.Context, id peer.ID, requests ...request) outcome {
+	total := outcome{ok: true}
+	for i, r := range requests {
+		o := s.fetchRange(ctx, id, r.first, r.last)
+		if i == 0 {
 			total.statement = o.statement
 		}
-		switch step := consensus.Round(grid.Interval / time.Second); {
-		case o.fetched > 0: // the response may have been truncated
+		total.fetched += o.fetched
+		if !o.ok {
+			total.ok = false
+			break
+		}
+	}
+	return total
+}
+
+// fetchRange repeats exchanges with a peer until the peer has nothing more for a range of rounds (rule 7.1). The caller
+// must have reserved the peer.
+//
+// A Want can only list rounds that are multiples of its interval. If the peer has a round that was signed under another
+// interval, fetchRange continues backward from that round, with an interval that divides both. For example, a node with
+// 60-second rounds receives the round of 12:01:20, and switches to 20 seconds. With a shorter interval, the range may not
+// fit in one Want.
+func (s *Syncer) fetchRange(ctx context.Context, id peer.ID, oldest, until consensus.Round) (total outcome) {
+	grid := s.Policy                // the policy with the interval of the next Want
+	var overtaken []consensus.Round // the last rounds of responses with nothing new
+	for i := 0; ctx.Err() == nil && len(overtaken) < maxOvertaken; i++ {
+		from, interval := max(oldest, grid.WantFrom(until)), consensus.Round(grid.Interval/time.Second)
+		o, last := s.exchange(ctx, id, &grid, from, until)
+		if i == 0 {
+			total.statement = o.statement
+		}
+		switch {
+		case o.fetched > 0: // the response may have been truncated, so repeat the Want
 			total.fetched += o.fetched
-		case o.last%step != 0:
-			grid.Interval, until = time.Duration(gcd(o.last, step))*time.Second, o.last
-		case o.ok && o.last != 0 && !slices.Contains(overtaken, o.last): // another peer was faster, but there may be more
-			overtaken = append(overtaken, o.last)
-		case o.ok && from > oldest:
-			until = from - step
+		case last != noRound && last%interval != 0: // that round was signed under another interval
+			grid.Interval, until = time.Duration(gcd(last, interval))*time.Second, last
+		case !o.ok:
+			return total
+		case last != noRound && !slices.Contains(overtaken, last): // another peer was faster, but there may be more
+			overtaken = append(overtaken, last)
+		case from > oldest: // the Want didn't reach the beginning of the range
+			until = from - interval
 		default:
-			total.ok = o.ok
+			total.ok = true
 			return total
 		}
 	}
@@ -94,15 +122,15 @@ func gcd(a, b consensus.Round) consensus.Round {
 	return a
 }
 
-// syncWithPeer performs one exchange with a peer that the caller has reserved, writes the new certificates to the
-// journal, and logs and counts the result.
-func (s *Syncer) syncWithPeer(
+// exchange sends one Want to a peer that the caller has reserved, writes the new certificates to the journal, and logs and
+// counts the result. last is the round of the last valid certificate in the response, new or not, or noRound.
+func (s *Syncer) exchange(
 	ctx context.Context, id peer.ID, grid *consensus.Policy, from, until consensus.Round,
-) outcome {
+) (o outcome, last consensus.Round) {
 	certificates, statement, err := s.requestCertificates(ctx, id, grid, from, until)
-	o := outcome{statement: statement}
+	o, last = outcome{statement: statement}, noRound
 	if len(certificates) > 0 {
-		o.last = certificates[len(certificates)-1].Round
+		last = certificates[len(certificates)-1].Round
 		o.fetched, err = s.Keeper.KeepFetched(ctx, certificates)
 	}
 	if o.fetched > 0 {
@@ -114,7 +142,7 @@ func (s *Syncer) syncWithPeer(
 		s.Log.Debug("certificate sync failed", "peer", id, "err", err)
 	}
 	o.ok = err == nil
-	return o
+	return o, last
 }
 
 // requestCertificates sends a Want to a peer, and returns the valid certificates and the statement of its Found.
@@ -140,16 +168,17 @@ func (s *Syncer) requestCertificates(
 	return certificates, statementIn(found), err
 }
 
-// statementIn returns a response's statement (rule 7.6).
+// statementIn returns a response's statement (rule 7.6). A malformed statement counts as none.
 func statementIn(found *wire.Found) finality.Statement {
 	bounds := found.GetUnsettled()
-	if found.GetBefore() == 0 || len(bounds)%2 != 0 || len(bounds) > 2*finality.MaxUnsettled {
+	isAbsent := found.GetBefore() == 0
+	if isAbsent || len(bounds)%2 != 0 || len(bounds) > 2*finality.MaxUnsettled {
 		return finality.NoStatement()
 	}
-	statement := finality.Statement{Before: consensus.Round(found.GetBefore())}
-	for span := range slices.Chunk(bounds, 2) {
-		first, last := consensus.Round(span[0]), consensus.Round(span[1])
-		statement.Unsettled = append(statement.Unsettled, finality.Span{First: first, Last: last})
+	statement := finality.Statement{ClosedBefore: consensus.Round(found.GetBefore())}
+	for ends := range slices.Chunk(bounds, 2) {
+		first, last := consensus.Round(ends[0]), consensus.Round(ends[1])
+		statement.Unsettled = append(statement.Unsettled, finality.Range{First: first, Last: last})
 	}
 	return statement
 }

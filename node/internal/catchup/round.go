@@ -11,12 +11,20 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 )
 
-// This file requests a single round: before an attempt, during one, or after the last.
+// This file requests a single round: before an attempt, during one, or after the last. Such a request is not a catch-up,
+// so it doesn't make the peer a witness.
+
+// These are the numbers of peers that a single round is requested from (rule 7.4).
+const (
+	peersForRunningRound = 2
+	peersForMissedRound  = 3
+	peersIfOverloaded    = 1 // for a missed round, while the node is observing its pairs in rotation
+)
 
 // FetchRound requests one round's certificates from two peers, and waits until they respond or ctx is done.
 // It skips busy peers, because waiting for them would delay the node's observation.
 func (s *Syncer) FetchRound(ctx context.Context, round consensus.Round) {
-	s.fetchRoundFrom(ctx, round, s.syncCandidates(), syncPeers)
+	s.fetchRoundFrom(ctx, round, s.membersFirst(), peersForRunningRound)
 }
 
 // fetchRoundFrom is FetchRound for the first count of the given peers.
@@ -28,7 +36,7 @@ func (s *Syncer) fetchRoundFrom(ctx context.Context, round consensus.Round, peer
 		}
 		requests.Go(func() {
 			defer s.release(id)
-			s.syncWithPeer(ctx, id, &s.Policy, round, round)
+			s.exchange(ctx, id, &s.Policy, round, round)
 		})
 	}
 	requests.Wait()
@@ -43,9 +51,9 @@ type missedRound struct {
 // RequestMissed queues a request for a round that ended without a certificate, unless one is already queued.
 // Peers may have the certificate without having forwarded its messages.
 func (s *Syncer) RequestMissed(round consensus.Round, load consensus.Load) {
-	missed := missedRound{round: round, peerCount: syncPeersAfterMiss}
+	missed := missedRound{round: round, peerCount: peersForMissedRound}
 	if load.LeavesOut(len(s.Policy.Pairs)) { // three requests would delay the next round too
-		missed.peerCount = syncPeersOverloaded
+		missed.peerCount = peersIfOverloaded
 	}
 	select {
 	case s.missed <- missed:
@@ -61,7 +69,7 @@ func (s *Syncer) fetchMissed(ctx context.Context) {
 			return
 		case missed := <-s.missed:
 			fetchCtx, cancel := context.WithTimeout(ctx, s.Policy.Interval/2)
-			s.fetchRoundFrom(fetchCtx, missed.round, s.syncCandidates(), missed.peerCount)
+			s.fetchRoundFrom(fetchCtx, missed.round, s.membersFirst(), missed.peerCount)
 			cancel()
 		}
 	}
@@ -70,7 +78,7 @@ func (s *Syncer) fetchMissed(ctx context.Context) {
 // overdueRound is a running round whose certificate should have arrived.
 type overdueRound struct {
 	round consensus.Round
-	began time.Time // the attempt, by the monotonic clock
+	began time.Time // when the attempt began, by the monotonic clock
 }
 
 // RequestOverdue queues a request for a round whose attempt has been running for the given time, unless one is
@@ -92,12 +100,12 @@ func (s *Syncer) fetchOverdue(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case overdue := <-s.overdue:
-			peers := slices.DeleteFunc(s.syncCandidates(), s.isReserved)
+			peers := slices.DeleteFunc(s.membersFirst(), s.isReserved)
 			isSilent := func(id peer.ID) bool { return !s.Peers.HeardSince(id, overdue.began) }
 			if heard := slices.DeleteFunc(slices.Clone(peers), isSilent); len(heard) > 0 {
 				peers = heard
 			}
-			requests.Go(func() { s.fetchRoundFrom(ctx, overdue.round, peers, syncPeers) })
+			requests.Go(func() { s.fetchRoundFrom(ctx, overdue.round, peers, peersForRunningRound) })
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 )
 
-// server serves peers' sync requests from the journal.
+// server serves peers' requests for certificates from the journal.
 type server struct {
 	policy  consensus.Policy
 	journal *store.Journal
@@ -49,7 +49,9 @@ func Service(policy consensus.Policy, journal *store.Journal, keeper Keeper) gos
 }
 
 // serveWant returns a Found with the certificates that the requester is missing, oldest first (rule 7.1).
-// The requester can't say which rounds between its own it has, so it gets only the newest of those, at the end.
+//
+// A round that was signed under another interval can begin between the Want's rounds. The requester can't say which of
+// those it has, so it gets only the newest, at the end. That tells it to ask again with a shorter interval.
 func (s *server) serveWant(ctx context.Context, _ peer.ID, request []byte) ([]byte, error) {
 	want, err := consensus.ReadWant(request)
 	if err != nil {
@@ -105,9 +107,9 @@ func encodeFound(reports [][]byte) (found []byte) {
 // encodeStatement builds the other fields of a wire.Found. They take less than the 1 KiB of unknown fields that every
 // release allows (rule 3.2).
 func encodeStatement(statement finality.Statement) ([]byte, error) {
-	found := &wire.Found{Before: uint64(statement.Before)}
-	for _, span := range statement.Unsettled {
-		found.Unsettled = append(found.Unsettled, uint64(span.First), uint64(span.Last))
+	found := &wire.Found{Before: uint64(statement.ClosedBefore)}
+	for _, rounds := range statement.Unsettled {
+		found.Unsettled = append(found.Unsettled, uint64(rounds.First), uint64(rounds.Last))
 	}
 	return proto.Marshal(found)
 }

@@ -1,8 +1,22 @@
-// Package finality decides whether a node has every certificate that a range of rounds will ever have (rule 7.6 in
-// docs/internals/protocol.md).
+// Package finality decides whether a node has every certificate that a range of rounds will ever have. See rules 7.6 and
+// 7.7 in docs/internals/protocol.md.
 //
-// A certificate may exist on one member alone: the one that added the last attestation, and was then cut off. So it
-// isn't enough that the reachable members don't have it. They must also state that they didn't help to sign it.
+// A client that settles a trade at 12:45 needs the last price up to that time, and needs to know that the answer won't
+// change. Suppose that the node's last price is from 12:00. Perhaps nothing was signed since. But a certificate for 12:20
+// could also exist on one member alone: the one that added the last attestation, and was then cut off. So it isn't enough
+// that the reachable members have no such certificate. They must also state that they didn't help to sign one.
+//
+// For example, A, B, C and D are the members, the quorum is three, and D is down. A has caught up with B and C, which
+// makes them its witnesses. A counts the members that may have attested to a price that it doesn't have:
+//
+//   - D always counts, because it isn't a witness.
+//   - If B attested in the round of 12:20 and never got the certificate, that round is unsettled for B, and B counts too.
+//     Two members are fewer than the quorum, so no certificate can exist, and the price of 12:00 is final.
+//   - If C also has an unsettled round in the range, three members count. D may have a certificate, so the price isn't
+//     final until D becomes a witness too.
+//
+// [Evidence] makes that decision. [Record] tracks the node's own unsettled rounds, and [Renewal] limits the time for
+// which a crash keeps answers from becoming final. Package catchup collects the witnesses.
 package finality
 
 import (
@@ -14,43 +28,63 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// Span is an inclusive range of rounds. Its bounds needn't be multiples of the interval.
-type Span struct{ First, Last consensus.Round }
+// BeginningOfTime and EndOfTime are the bounds of a range that has no limit on that side.
+const (
+	BeginningOfTime consensus.Round = 0
+	EndOfTime       consensus.Round = math.MaxUint64
+)
 
-func (s Span) overlaps(other Span) bool { return s.First <= other.Last && other.First <= s.Last }
+// Range is an inclusive range of rounds. Its bounds needn't be multiples of the interval.
+type Range struct{ First, Last consensus.Round }
 
-func (s Span) isWithin(other Span) bool { return other.First <= s.First && s.Last <= other.Last }
+func (r Range) contains(round consensus.Round) bool { return r.First <= round && round <= r.Last }
 
-// Statement is what a member says about its own signing.
+func (r Range) overlaps(other Range) bool { return r.First <= other.Last && other.First <= r.Last }
+
+func (r Range) isWithin(other Range) bool { return other.First <= r.First && r.Last <= other.Last }
+
+// Statement is what a member says about its own signing. It sends one with every response to a request for certificates.
 type Statement struct {
-	// Before is the first round in which the member may still attest, or complete a certificate.
-	Before consensus.Round
-	// Unsettled are the rounds in which it may have attested to a price for which it has no certificate.
-	Unsettled []Span
+	// ClosedBefore is the first round in which the member may still attest, or complete a certificate. The earlier
+	// rounds are closed.
+	ClosedBefore consensus.Round
+	// Unsettled are the rounds in which the member may have attested to a price for which it has no certificate.
+	Unsettled []Range
+}
+
+// NothingClosed is the ClosedBefore of a member that can't vouch for any round. It is one second into 1970, because on
+// the wire a 0 means that the response has no statement.
+const NothingClosed consensus.Round = 1
+
+// NoStatement stands in for the statement of a member whose release makes none. Such a member can be a witness, but it
+// may have attested to anything.
+func NoStatement() Statement {
+	return Statement{ClosedBefore: EndOfTime, Unsettled: []Range{{BeginningOfTime, EndOfTime}}}
 }
 
 // HasUnsettled reports whether any of the rounds is unsettled.
-func (s Statement) HasUnsettled(rounds Span) bool {
+func (s Statement) HasUnsettled(rounds Range) bool {
 	return slices.ContainsFunc(s.Unsettled, rounds.overlaps)
 }
 
-// lastUnknown returns the last round in which the member doesn't know what it attested to, or 0.
-func (s Statement) lastUnknown() consensus.Round {
-	if len(s.Unsettled) == 0 || s.Unsettled[0].First != 0 {
-		return 0
+// lastUnrecorded returns the last round for which the member has no record of its attestations (see Record). It returns
+// BeginningOfTime if the member has no unrecorded rounds.
+func (s Statement) lastUnrecorded() consensus.Round {
+	if len(s.Unsettled) == 0 || s.Unsettled[0].First != BeginningOfTime {
+		return BeginningOfTime
 	}
 	return s.Unsettled[0].Last
 }
 
-// SettledSince returns spans with all rounds that were unsettled in an earlier statement, and aren't any more. The
-// member may have obtained certificates for them.
-func (s Statement) SettledSince(earlier Statement) (settled []Span) {
+// SettledSince returns ranges that include every round that was unsettled in an earlier statement, and is settled in
+// this one. The member may have obtained certificates for them.
+func (s Statement) SettledSince(earlier Statement) (settled []Range) {
 	for _, was := range earlier.Unsettled {
 		if slices.ContainsFunc(s.Unsettled, was.isWithin) {
 			continue
 		}
-		// The span from before a crash shrinks from its end, so its beginning may still be unsettled.
-		if i := slices.IndexFunc(s.Unsettled, Span{was.First, was.First}.isWithin); i >= 0 {
+		// The range of unrecorded rounds shrinks from its end, so its beginning may still be unsettled.
+		if i := slices.IndexFunc(s.Unsettled, func(r Range) bool { return r.contains(was.First) }); i >= 0 {
 			was.First = s.Unsettled[i].Last + 1
 		}
 		settled = append(settled, was)
@@ -58,51 +92,51 @@ func (s Statement) SettledSince(earlier Statement) (settled []Span) {
 	return settled
 }
 
-// NoStatement stands in for the statement of a member whose release makes none.
-func NoStatement() Statement {
-	return Statement{Before: math.MaxUint64, Unsettled: []Span{{0, math.MaxUint64}}}
-}
-
-// Witness is a node whose certificates this node has fetched after receiving its statement. A node is its own witness.
+// Witness is a node that has made a statement, and whose certificates this node has fetched since. It is a witness for
+// the rounds that were both fetched and closed. A node is its own witness. The zero Witness covers no round.
 type Witness struct {
 	Statement
-	// From is the oldest round whose certificates were requested.
+	// From is the oldest round whose certificates were fetched.
 	From consensus.Round
 }
 
-func (w Witness) covers(rounds Span) bool { return w.From <= rounds.First && rounds.Last < w.Before }
+func (w Witness) covers(rounds Range) bool {
+	return w.From <= rounds.First && rounds.Last < w.ClosedBefore
+}
 
 // Evidence is what a node knows about the certificates that other nodes may have.
 type Evidence struct {
 	Self      signing.Address
 	Roster    *roster.Roster
 	Current   roster.Term
-	Witnesses map[signing.Address]Witness
-	// Enough is the number of witnesses to settle for in an open network, where no number is proof.
-	Enough int
+	Witnesses map[signing.Address]Witness // includes Self
+	// NeededIfOpen is the number of witnesses that is accepted in an open network, where no number is proof.
+	NeededIfOpen int
 }
 
 // IsAlone reports whether the node needs no witness but itself.
 func (e Evidence) IsAlone() bool {
 	if e.Current.Open {
-		return e.Enough == 1
+		return e.NeededIfOpen == 1
 	}
 	return slices.Equal(e.Current.Members, []signing.Address{e.Self})
 }
 
-// HasAll reports whether the node has every certificate of the rounds.
-func (e Evidence) HasAll(rounds Span) bool {
-	switch {
-	case !e.Witnesses[e.Self].covers(rounds):
+// HasAll reports whether the node has every certificate that the rounds will ever have.
+func (e Evidence) HasAll(rounds Range) bool {
+	if !e.Witnesses[e.Self].covers(rounds) {
 		return false
-	case e.Current.Open:
-		return e.countCovering(rounds) >= e.Enough
 	}
-	heard, ok := e.HeardFromEveryone()
-	return ok && rounds.isWithin(heard) || !e.mayHaveUnseenQuorum(rounds)
+	if e.Current.Open {
+		return e.countWitnesses(rounds) >= e.NeededIfOpen
+	}
+	if witnessed, ok := e.WitnessedByAll(); ok && rounds.isWithin(witnessed) { // rule 7.6, case 1
+		return true
+	}
+	return !e.mayHaveUnseenQuorum(rounds) // rule 7.6, case 2
 }
 
-func (e Evidence) countCovering(rounds Span) (count int) {
+func (e Evidence) countWitnesses(rounds Range) (count int) {
 	for _, w := range e.Witnesses {
 		if w.covers(rounds) {
 			count++
@@ -111,29 +145,32 @@ func (e Evidence) countCovering(rounds Span) (count int) {
 	return count
 }
 
-// HeardFromEveryone returns the rounds for which this node and every member are witnesses, if there are any.
-func (e Evidence) HeardFromEveryone() (_ Span, ok bool) {
+// WitnessedByAll returns the rounds for which this node and every current member are witnesses, if there are any.
+// Whoever completed a certificate in them has delivered it, so it doesn't matter which of them are unsettled.
+func (e Evidence) WitnessedByAll() (_ Range, ok bool) {
 	own := e.Witnesses[e.Self]
-	from, before := own.From, own.Before
+	from, closedBefore := own.From, own.ClosedBefore
 	for _, member := range e.Current.Members {
-		from, before = max(from, e.Witnesses[member].From), min(before, e.Witnesses[member].Before)
+		w := e.Witnesses[member]
+		from, closedBefore = max(from, w.From), min(closedBefore, w.ClosedBefore)
 	}
-	return Span{from, before - 1}, from < before && !e.Current.Open
+	return Range{from, closedBefore - 1}, from < closedBefore && !e.Current.Open
 }
 
-// mayHaveUnseenQuorum reports whether a quorum of members may have attested to a price that the node doesn't have.
-func (e Evidence) mayHaveUnseenQuorum(rounds Span) bool {
-	for _, period := range e.Roster.PeriodsFrom(rounds.First.Start()) {
-		if period.From.After(rounds.Last.Start()) {
+// mayHaveUnseenQuorum reports whether a quorum of members may have attested to a price that the node doesn't have. If
+// the roster changed during the rounds, each term is judged by its own members and quorum.
+func (e Evidence) mayHaveUnseenQuorum(rounds Range) bool {
+	for _, term := range e.Roster.PeriodsFrom(rounds.First.Start()) {
+		if term.From.After(rounds.Last.Start()) {
 			break
 		}
 		possibleSigners := 0
-		for _, member := range period.Members {
+		for _, member := range term.Members {
 			if w := e.Witnesses[member]; !w.covers(rounds) || w.HasUnsettled(rounds) {
 				possibleSigners++
 			}
 		}
-		if possibleSigners >= period.Quorum {
+		if possibleSigners >= term.Quorum {
 			return true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -34,9 +35,9 @@ func evidenceOf(r *roster.Roster, members []signing.Address, heard, attested uin
 		Witnesses: map[signing.Address]finality.Witness{},
 	}
 	for i, member := range members {
-		w := finality.Witness{Statement: finality.Statement{Before: round + 600}}
+		w := finality.Witness{Statement: finality.Statement{ClosedBefore: round + 600}}
 		if attested>>i&1 == 1 {
-			w.Unsettled = []finality.Span{{First: round, Last: round}}
+			w.Unsettled = []finality.Range{{First: round, Last: round}}
 		}
 		if heard>>i&1 == 1 {
 			e.Witnesses[member] = w
@@ -56,7 +57,7 @@ func TestHasAllUnlessCertificateCanBeHidden(t *testing.T) {
 				for attested := range everyone + 1 {
 					silent := everyone &^ heard
 					canBeHidden := silent != 0 && bits.OnesCount(silent|attested) >= quorum
-					got := evidenceOf(r, members, heard, attested).HasAll(finality.Span{First: round, Last: round})
+					got := evidenceOf(r, members, heard, attested).HasAll(finality.Range{First: round, Last: round})
 					if got == canBeHidden {
 						t.Fatalf("%d of %d, heard %b, attested %b: HasAll = %t", quorum, size, heard, attested, got)
 					}
@@ -85,7 +86,7 @@ func TestRoundIsJudgedByItsOwnMembers(t *testing.T) {
 	}
 	newMembers := evidenceOf(r, members, 0b111, 0)
 	for first, want := range map[consensus.Round]bool{round: false, round + 300: true} {
-		if got := newMembers.HasAll(finality.Span{First: first, Last: round + 400}); got != want {
+		if got := newMembers.HasAll(finality.Range{First: first, Last: round + 400}); got != want {
 			t.Errorf("from round %d: HasAll = %t, want %t", first, got, want)
 		}
 	}
@@ -115,7 +116,7 @@ func (r *testRecord) keep(round consensus.Round, pairs ...price.Pair) {
 	r.Kept(&consensus.Certificate{Report: &consensus.Report{Attempt: consensus.Attempt{Round: round}}, Pairs: pairs})
 }
 
-func (r *testRecord) wantUnsettled(situation string, want ...finality.Span) {
+func (r *testRecord) wantUnsettled(situation string, want ...finality.Range) {
 	r.t.Helper()
 	if got := r.Statement(nil).Unsettled; !slices.Equal(got, want) {
 		r.t.Errorf("%s: got unsettled rounds %v, want %v", situation, got, want)
@@ -125,7 +126,7 @@ func (r *testRecord) wantUnsettled(situation string, want ...finality.Span) {
 func TestAttestationIsUnsettledUntilEveryPairIsKept(t *testing.T) {
 	t.Parallel()
 	r := newRecord(t)
-	beforeStart, attested := finality.Span{Last: round - 60}, finality.Span{First: round, Last: round}
+	beforeStart, attested := finality.Range{Last: round - 60}, finality.Range{First: round, Last: round}
 	r.Attested(round, []price.Pair{"ETH-USD"})
 	r.Attested(round, []price.Pair{"BTC-USD", "ETH-USD"})
 	r.keep(round, "ETH-USD")
@@ -144,14 +145,14 @@ func TestRecordSurvivesRestartButNotCrash(t *testing.T) {
 	}
 	r.now = (round + 600).Start()
 	r.open()
-	r.wantUnsettled("restart", finality.Span{Last: round - 60}, finality.Span{First: round, Last: round})
+	r.wantUnsettled("restart", finality.Range{Last: round - 60}, finality.Range{First: round, Last: round})
 	r.open()
-	r.wantUnsettled("crash", finality.Span{Last: round + 600})
-	r.Completed(finality.Span{First: round, Last: round + 599})
-	r.wantUnsettled("complete until the round of the crash", finality.Span{Last: round + 600})
-	r.Completed(finality.Span{First: round, Last: round + 659})
-	r.wantUnsettled("complete through that round", finality.Span{Last: round - 1})
-	r.Completed(finality.Span{Last: round + 659})
+	r.wantUnsettled("crash", finality.Range{Last: round + 600})
+	r.WitnessedByAll(finality.Range{First: round, Last: round + 599})
+	r.wantUnsettled("complete until the round of the crash", finality.Range{Last: round + 600})
+	r.WitnessedByAll(finality.Range{First: round, Last: round + 659})
+	r.wantUnsettled("complete through that round", finality.Range{Last: round - 1})
+	r.WitnessedByAll(finality.Range{Last: round + 659})
 	r.wantUnsettled("complete from the beginning")
 }
 
@@ -162,9 +163,9 @@ func TestFullRecordForgetsNoRound(t *testing.T) {
 	for attested := round; attested <= last; attested += 60 {
 		r.Attested(attested, []price.Pair{"ETH-USD"})
 	}
-	want := []finality.Span{{Last: round - 60}, {First: round, Last: last - (finality.MaxUnsettled-2)*60}}
+	want := []finality.Range{{Last: round - 60}, {First: round, Last: last - (finality.MaxUnsettled-2)*60}}
 	for next := want[1].Last + 60; next <= last; next += 60 {
-		want = append(want, finality.Span{First: next, Last: next})
+		want = append(want, finality.Range{First: next, Last: next})
 	}
 	r.wantUnsettled("100 rounds", want...)
 }
@@ -174,11 +175,31 @@ func TestStatementCoversOnlyClosedRounds(t *testing.T) {
 	r := newRecord(t)
 	for late, want := range map[consensus.Round]consensus.Round{4: round - 60, 6: round} {
 		r.now = (round + late).Start()
-		if got := r.Statement(nil).Before; got != want {
-			t.Errorf("%d s into round %d: got Before = %d, want %d", late, round, got, want)
+		if got := r.Statement(nil).ClosedBefore; got != want {
+			t.Errorf("%d s into round %d: got ClosedBefore = %d, want %d", late, round, got, want)
 		}
 	}
-	if got := r.Statement(errors.New("disk is full")).Before; got != 1 {
-		t.Errorf("with a failing journal: got Before = %d, want 1", got)
+	if got := r.Statement(errors.New("disk is full")).ClosedBefore; got != 1 {
+		t.Errorf("with a failing journal: got ClosedBefore = %d, want 1", got)
+	}
+}
+
+// Other releases read the file, and tell a merged entry by its null.
+func TestSavedRecordKeepsItsFormat(t *testing.T) {
+	t.Parallel()
+	const saved = `{"Since":61,"Entries":[{"First":120,"Last":240,"Pairs":null},{"First":300,"Last":300,"Pairs":["ETH-USD"]}]}`
+	r := newRecord(t)
+	if err := os.WriteFile(r.path, []byte(saved), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r.open()
+	r.keep(120, "ETH-USD")
+	r.wantUnsettled("a certificate in the merged entry",
+		finality.Range{Last: 60}, finality.Range{First: 120, Last: 240}, finality.Range{First: 300, Last: 300})
+	if err := r.Save(); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(r.path); err != nil || string(got) != saved {
+		t.Errorf("got file %s and error %v, want %s", got, err, saved)
 	}
 }

@@ -14,45 +14,89 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// MaxUnsettled limits the spans in a statement. A Record merges its oldest ones.
+// MaxUnsettled is the most ranges that a statement may list.
 const MaxUnsettled = 32
 
-// Record tracks a node's attestations until its journal has certificates for their prices. It is safe for concurrent
-// use.
+// maxEntries leaves room in a statement for the range of unrecorded rounds.
+const maxEntries = MaxUnsettled - 1
+
+// Record tracks the node's unsettled rounds: those in which it may have attested to a price for which its journal has no
+// certificate. Another member may hold such a certificate, so the node lists these rounds in its statement (rule 7.6).
+// Listing too many rounds only keeps answers from becoming final, but omitting one could make a final answer wrong. A
+// Record is safe for concurrent use.
 //
-// Signing never waits for the disk, so the file exists only while the node is stopped. After a crash there is none,
-// and every earlier round counts as unsettled.
+// A round is unsettled for one of three reasons, and each ends differently:
+//
+//   - The node attested in it. The round is settled once the journal has a certificate for each of those pairs. If the
+//     attempt failed and no later one succeeded, the round stays unsettled.
+//   - It is in a merged entry, because there were too many rounds of the first kind to list. It stays unsettled.
+//   - It is unrecorded, which means that it precedes the record. It is settled once every member is a witness for it.
+//
+// Signing never waits for the disk, so the record lives in memory. Save writes it to a file when the node stops, and Open
+// deletes that file, so that a crash can't leave a stale one behind. A node that starts without the file begins a new
+// record with the next round.
+//
+// For example, with 10-minute rounds, a node attests to BTC-USD and ETH-USD at 12:20, but gets a certificate only for
+// ETH-USD. Its statement lists the round of 12:20, also after a clean restart. If it crashes instead and restarts at
+// 12:34, its statement lists every round up to 12:30. Once every member is a witness for 08:00 to 12:30, it lists only the
+// rounds before 08:00.
 type Record struct {
 	policy consensus.Policy
 	path   string
 	now    func() time.Time
-	// wasMissing is set if Open found no usable file.
-	wasMissing bool
+	isNew  bool // Open found no usable file
 
 	mu    sync.Mutex // guards state
 	state state
 }
 
-// state is the content of the file.
+// state is the content of the file. Other releases read it, so the JSON names and the null of a merged entry are fixed.
 type state struct {
-	Since   consensus.Round // the node doesn't know what it attested to before this round
-	Entries []entry         // oldest first; fewer than MaxUnsettled
+	// RecordedFrom is where the record begins. All earlier rounds are unrecorded.
+	RecordedFrom consensus.Round `json:"Since"`
+	// Entries are the unsettled rounds that the record knows of, oldest first.
+	Entries []entry `json:"Entries"`
 }
 
+// entry is either one round with the attested pairs that have no certificate yet, or a merged range without pairs.
 type entry struct {
-	Span
-	Pairs []price.Pair // those without a certificate; nil in a merged entry, which nothing settles
+	Range
+	Pairs []price.Pair `json:"Pairs"` // sorted
 }
 
-// Open takes over the record that the node's last run saved at path. The caller must hold the data directory's lock.
+// merge returns one entry that covers two entries and all rounds between them. It drops their pairs, so the record can
+// never tell that the certificates have arrived, and a merged entry is never settled.
+func merge(a, b entry) entry {
+	return entry{Range: Range{min(a.First, b.First), max(a.Last, b.Last)}}
+}
+
+func (e entry) isMerged() bool { return e.Pairs == nil }
+
+// Open takes over the record that the node's last run saved at path. If the file is missing or damaged, or can't be
+// deleted, Open begins a new record. The caller must hold the data directory's lock.
 func Open(policy consensus.Policy, path string, now func() time.Time) *Record {
 	r := &Record{policy: policy, path: path, now: now}
-	data, err := os.ReadFile(path)
-	if err != nil || removeDurably(path) != nil || json.Unmarshal(data, &r.state) != nil {
-		r.state, r.wasMissing = state{Since: policy.RoundAt(now()) + 1}, true
+	if saved, err := takeFile(path); err == nil {
+		r.state = saved
+	} else {
+		// An earlier run may have attested in the current round, so that round is unrecorded too.
+		r.state, r.isNew = state{RecordedFrom: policy.RoundAt(now()) + 1}, true
 	}
-	r.limit()
+	r.mergeOldest()
 	return r
+}
+
+// takeFile reads a saved record and deletes its file.
+func takeFile(path string) (saved state, err error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return state{}, err
+	}
+	if err := removeDurably(path); err != nil {
+		return state{}, err
+	}
+	err = json.Unmarshal(data, &saved)
+	return saved, err
 }
 
 // removeDurably deletes a file, which must not come back after a power failure.
@@ -81,75 +125,95 @@ func (r *Record) Save() error {
 	return nil
 }
 
-// Attested records an attestation. Call it before publishing the attestation, or keeping its certificate.
+// Attested records an attestation, which makes its round unsettled. Call it before publishing the attestation, and before
+// keeping its certificate.
 func (r *Record) Attested(round consensus.Round, pairs []price.Pair) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	i := r.indexOf(round)
-	if i < 0 {
+	i, found := r.findEntry(round)
+	if !found {
 		i = len(r.state.Entries)
-		r.state.Entries = append(r.state.Entries, entry{Span: Span{round, round}})
+		r.state.Entries = append(r.state.Entries, entry{Range: Range{round, round}})
 	}
-	r.state.Entries[i].Pairs = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.state.Entries[i].Pairs, pairs))))
-	r.limit()
+	e := &r.state.Entries[i]
+	e.Pairs = slices.Concat(e.Pairs, pairs)
+	slices.Sort(e.Pairs)
+	e.Pairs = slices.Compact(e.Pairs)
+	r.mergeOldest()
 }
 
-// Kept records that the journal has a certificate.
+// Kept records that the journal has a certificate. That settles its round if no other attested pair is waiting for one.
+// It has no effect on merged entries or on unrecorded rounds.
 func (r *Record) Kept(c *consensus.Certificate) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	i := r.indexOf(c.Round)
-	if i < 0 {
+	i, found := r.findEntry(c.Round)
+	if !found {
 		return
 	}
-	r.state.Entries[i].Pairs = slices.DeleteFunc(r.state.Entries[i].Pairs, func(pair price.Pair) bool {
+	e := &r.state.Entries[i]
+	e.Pairs = slices.DeleteFunc(e.Pairs, func(pair price.Pair) bool {
 		_, isCertified := slices.BinarySearch(c.Pairs, pair)
 		return isCertified
 	})
-	if len(r.state.Entries[i].Pairs) == 0 {
+	if len(e.Pairs) == 0 {
 		r.state.Entries = slices.Delete(r.state.Entries, i, i+1)
 	}
 }
 
-// Completed records that the journal has every certificate of some rounds, because every member has delivered its own.
-// It then no longer matters what the node attested to in them before a crash, unless its GP_PAIRS lacked one of those
-// pairs. Rule 7.6 leaves that case out.
-func (r *Record) Completed(rounds Span) {
+// WitnessedByAll records that every member is a witness for some rounds, which settles the unrecorded ones among them.
+// The journal has all of their certificates, so it doesn't matter what the node attested to in them. (It would matter if
+// one of those pairs were missing from GP_PAIRS, but rule 7.6 assumes that members use the same pairs.)
+//
+// The unrecorded rounds are a single range, which can only shrink from its end. So the call has no effect unless the
+// rounds include the last unrecorded one. It never removes an entry.
+func (r *Record) WitnessedByAll(rounds Range) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if rounds.First < r.state.Since && r.state.Since <= rounds.Last+1 {
-		r.state.Since = rounds.First
+	if unrecorded, ok := r.unrecorded(); ok && rounds.contains(unrecorded.Last) {
+		r.state.RecordedFrom = rounds.First
 	}
 }
 
-// indexOf returns the index of the entry that lists a round's pairs, or -1.
-func (r *Record) indexOf(round consensus.Round) int {
-	return slices.IndexFunc(r.state.Entries, func(e entry) bool { return e.First == round && e.Pairs != nil })
-}
-
-// limit merges the oldest entries until a statement can list them all.
-func (r *Record) limit() {
-	for len(r.state.Entries) >= MaxUnsettled {
-		a, b := r.state.Entries[0], r.state.Entries[1]
-		merged := entry{Span: Span{min(a.First, b.First), max(a.Last, b.Last)}}
-		r.state.Entries = slices.Replace(r.state.Entries, 0, 2, merged)
-	}
-}
-
-// Statement returns what the node can say now. journalErr is why its journal isn't writable, or nil. It then vouches
-// for no round, because certificates may be waiting in memory.
+// Statement returns what the node can say about its signing at this moment. journalErr is why its journal isn't writable,
+// or nil.
 func (r *Record) Statement(journalErr error) Statement {
-	s := Statement{Before: r.policy.RoundAt(r.now().Add(-r.policy.ClockSkew))} // rule 4.2, check 2
+	// The node accepts signatures for GP_CLOCKSKEW after a round ends (rule 4.2, check 2).
+	s := Statement{ClosedBefore: r.policy.RoundAt(r.now().Add(-r.policy.ClockSkew))}
 	if journalErr != nil {
-		s.Before = 1 // 0 would mean no statement
+		// Certificates of any round may be waiting in memory, where a peer's request doesn't find them.
+		s.ClosedBefore = NothingClosed
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.state.Since > 0 {
-		s.Unsettled = append(s.Unsettled, Span{0, r.state.Since - 1})
+	if unrecorded, ok := r.unrecorded(); ok {
+		s.Unsettled = append(s.Unsettled, unrecorded)
 	}
 	for _, e := range r.state.Entries {
-		s.Unsettled = append(s.Unsettled, e.Span)
+		s.Unsettled = append(s.Unsettled, e.Range)
 	}
 	return s
+}
+
+// unrecorded returns the rounds that precede the record, if there are any.
+func (r *Record) unrecorded() (_ Range, ok bool) {
+	if r.state.RecordedFrom == BeginningOfTime {
+		return Range{}, false
+	}
+	return Range{BeginningOfTime, r.state.RecordedFrom - 1}, true
+}
+
+// findEntry returns the index of the entry that lists a round's pairs.
+func (r *Record) findEntry(round consensus.Round) (i int, found bool) {
+	i = slices.IndexFunc(r.state.Entries, func(e entry) bool { return e.First == round && !e.isMerged() })
+	return i, i >= 0
+}
+
+// mergeOldest merges the oldest entries until a statement can list them all. For example, after failed attestations in 40
+// rounds, the oldest 10 form one merged entry, and the other 30 keep their own.
+func (r *Record) mergeOldest() {
+	for len(r.state.Entries) > maxEntries {
+		merged := merge(r.state.Entries[0], r.state.Entries[1])
+		r.state.Entries = slices.Replace(r.state.Entries, 0, 2, merged)
+	}
 }
