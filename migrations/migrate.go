@@ -63,8 +63,9 @@ type Options struct {
 // for up to a minute. If another session is using the table, Run tries again for a minute, rather than make every query
 // queue behind it.
 //
-// Run fails instead of creating anything in schema.hcl that would alter, lose or duplicate the nodes' rows. If that
-// depends on the network, or the database has the object already, Run tells o.OnNote.
+// Run fails instead of creating anything in schema.hcl that would alter, lose or duplicate the nodes' rows. It only warns,
+// through o.OnNote, if the object is safe for some networks, such as a check that limits the price, or if the database
+// has it already.
 //
 // Comments, vacuum settings and non-unique indexes on an existing prices table are optional, and follow the commit. A
 // large table is indexed while inserts continue. Where that is impossible, Run skips the index and tells o.OnNote how

@@ -19,7 +19,7 @@ import (
 type migration struct {
 	tx       *sql.Tx
 	file     *schemafile.File
-	problems []review.Problem // of the file
+	problems []review.Problem // what the review found in the file
 	dry      bool             // only record the statements
 	progress func(statement string, running time.Duration)
 	onNote   func(text string)

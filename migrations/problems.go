@@ -12,24 +12,29 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/internal/review"
 )
 
-// One rule decides what follows from the problems of schema.hcl: a harmful object is never created, and its SQL is never
-// advised. If the migration can do without that, because the object exists or is optional, it only warns.
+// The review finds the problems of schema.hcl before anything is changed. What follows from a problem depends on its
+// severity, and on what the migration has to do with the object:
+//
+//	the object                     harmful                                   risky
+//	must be created                the migration fails                       it is created, with a warning
+//	is an index that is optional   only that index fails                     it is built, with a warning
+//	differs from the database      a warning, without the SQL to apply it    a warning, and the SQL
+//	is in the database already     a warning at every run                    no warning
+//
+// A difference that endangers the nodes' rows fails the migration in any case: see endangersRows.
 
-// admit is called for the objects that the migration is about to create. It fails if any of them is harmful, and
-// otherwise warns about their lesser problems.
+// admit is called for the objects that the migration is about to create, or to advise SQL for. It warns about their
+// risky problems, and fails if any of them is harmful. A harmful problem stays in m.problems, for warnAboutFile.
 func (m *migration) admit(objects ...any) error {
 	var harms []string
-	m.problems = slices.DeleteFunc(m.problems, func(p review.Problem) (reported bool) {
-		switch {
-		case !slices.Contains(objects, p.Object):
-		case p.Harmful:
+	for _, p := range m.problems {
+		if p.Severity == review.Harmful && slices.Contains(objects, p.Object) {
 			harms = append(harms, p.Text)
-		default:
-			m.note(p.Text)
-			return true
 		}
-		return false
-	})
+	}
+	for _, text := range m.takeProblems(review.Risky, objects...) {
+		m.note(text)
+	}
 	if len(harms) == 0 {
 		return nil
 	}
@@ -37,26 +42,37 @@ func (m *migration) admit(objects ...any) error {
 		strings.Join(harms, "\n")))
 }
 
-// harmful reports whether an object of schema.hcl would spoil rows.
-func (m *migration) harmful(object any) bool {
-	return slices.ContainsFunc(m.problems, func(p review.Problem) bool { return p.Harmful && p.Object == object })
+// admitOptional is like admit, for an index that the migration can skip. The caller reports the harm, so its problems
+// don't stay in m.problems.
+func (m *migration) admitOptional(index *schema.Index) (harm error) {
+	for _, text := range m.takeProblems(review.Risky, index) {
+		m.note(text)
+	}
+	for _, text := range m.takeProblems(review.Harmful, index) {
+		harm = errors.Join(harm, errors.New(text))
+	}
+	return harm
 }
 
-// admitOptional is like admit, for an index that the migration can skip. It removes the index's problems, so that they
-// aren't reported twice.
-func (m *migration) admitOptional(object any) (harm error) {
-	m.problems = slices.DeleteFunc(m.problems, func(p review.Problem) bool {
-		switch {
-		case p.Object != object:
-			return false
-		case p.Harmful:
-			harm = errors.Join(harm, errors.New(p.Text))
-		default:
-			m.note(p.Text)
+// takeProblems removes the objects' problems of one severity, so that none is reported twice, and returns their texts.
+func (m *migration) takeProblems(severity review.Severity, objects ...any) (texts []string) {
+	var others []review.Problem
+	for _, p := range m.problems {
+		if p.Severity == severity && slices.Contains(objects, p.Object) {
+			texts = append(texts, p.Text)
+		} else {
+			others = append(others, p)
 		}
-		return true
+	}
+	m.problems = others
+	return texts
+}
+
+// harmful reports whether an object of schema.hcl would alter, lose or duplicate rows.
+func (m *migration) harmful(object any) bool {
+	return slices.ContainsFunc(m.problems, func(p review.Problem) bool {
+		return p.Object == object && p.Severity == review.Harmful
 	})
-	return harm
 }
 
 // explainViolation names the check of schema.hcl that a stored row violates. Other errors are returned unchanged.
@@ -81,7 +97,7 @@ func (m *migration) warnAboutFile() {
 		m.note(text)
 	}
 	for _, p := range m.problems {
-		if p.Harmful {
+		if p.Severity == review.Harmful {
 			m.warn("%s. migrate left the database as it is, so if this was applied earlier, also undo it there", p.Text)
 		}
 	}

@@ -186,12 +186,12 @@ func TestHarmThatIsAlreadyAppliedOnlyWarns(t *testing.T) {
 	}
 }
 
-// These edits work, for every network or for some. The latter get one warning, when they are applied.
+// These edits work, for every network or for some. The latter are risky, and get one warning when they are applied.
 func TestWorkableEditIsApplied(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	row := storetest.NewNetwork(t, "n", 3, 3).Certify(t, 1_763_800_200, 1).Row("n", "ETH-USD")
-	for e, cautions := range map[edit]int{
+	for e, risks := range map[edit]int{
 		retype("price", "numeric", "numeric(38, 18)"):                                                      0,
 		retype("id", "text", "char(66)"):                                                                   0,
 		retype("pair", "text", `sql("text COLLATE \"C\"")`):                                                0,
@@ -230,8 +230,8 @@ func TestWorkableEditIsApplied(t *testing.T) {
 	} {
 		o := migrations.Options{DatabaseURL: server.Database(t)}
 		schema, line := e.apply(t)
-		if _, warnings := runSchema(t, o, schema); len(warnings) != cautions || cautions > 0 && !strings.Contains(warnings[0], line) {
-			t.Errorf("%+v: warned %q, want %d warnings with %s", e, warnings, cautions, line)
+		if _, warnings := runSchema(t, o, schema); len(warnings) != risks || risks > 0 && !strings.Contains(warnings[0], line) {
+			t.Errorf("%+v: warned %q, want %d warnings with %s", e, warnings, risks, line)
 		}
 		wantSettled(t, o.DatabaseURL, schema)
 		prices, err := store.Open(t.Context(), o.DatabaseURL)
@@ -437,5 +437,25 @@ func TestEditThatDependsOnTheNetworkIsNeverRefused(t *testing.T) {
 			t.Errorf("%+v: warned %q, want one warning with %s", e, warnings, line)
 		}
 		wantSettled(t, o.DatabaseURL, schema)
+	}
+}
+
+// This is the example at the top of internal/review/columns.go.
+func TestColumnInheritsWhatIsKnownAboutItsInputs(t *testing.T) {
+	t.Parallel()
+	const base = `column "base" {;type = text;fill = sql("split_part(pair, '-', 1)");}`
+	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
+
+	// ratio is harmful, so score can't be tested.
+	schema, _ := fillAfter(`column "ratio" {;type = numeric;fill = sql("price / (highest - lowest)");}`, "score", "ratio * 2").apply(t)
+	_, err := migrations.RunSchema(t.Context(), o, schema)
+	if said := fmt.Sprint(err); !message.Mentions(said, "ratio…division by zero") || strings.Contains(said, "score") {
+		t.Errorf("got %v, want an error about ratio alone", err)
+	}
+
+	// base is network-specific, so the null in rank is only risky.
+	schema, line := fillAfter(base, "rank", "CASE base WHEN 'ETH' THEN 1 END").apply(t)
+	if _, warnings := runSchema(t, o, schema); len(warnings) != 1 || !message.Mentions(warnings[0], line+"…null") {
+		t.Errorf("warned %q, want one warning about a null, with %s", warnings, line)
 	}
 }

@@ -1,5 +1,27 @@
 package review
 
+// This file checks the columns by simulating the insert of a few sample rows, which have prices of ETH-USD, SOL-USD and
+// BTC-USD. Like Postgres, it starts with the values that a node sends, and then evaluates each column's formula: first
+// the defaults, then the fills in the order of their columns' names, and last the generation expressions.
+//
+// A problem is Harmful if every network would have it, and migrate then rejects the edit. It is Risky if the owner's
+// network may not have it, and migrate then only warns. For example, the owner adds four columns with these fills:
+//
+//	base    split_part(pair, '-', 1)
+//	rank    CASE base WHEN 'ETH' THEN 1 END
+//	ratio   price / (highest - lowest)
+//	score   ratio * 2
+//
+//   - base works, so the samples get its values for later formulas to use. The owner may have other pairs than the
+//     samples, so base is marked as network-specific.
+//   - rank is null for SOL-USD, which would fail the insert. But it uses a network-specific column, and a network with
+//     only ETH-USD would be fine. So rank is Risky.
+//   - ratio divides by zero for a sample in which all members observed 3192.43. That happens in any network, so ratio is
+//     Harmful. The samples get no value for it, so it is marked as unsampled, as rank was.
+//   - score uses an unsampled column, so it can't be tested, and gets no problem of its own. It is unsampled in turn.
+//
+// A column is also unsampled if it exists only in the database, or if it is an identity column.
+
 import (
 	"context"
 	"fmt"
@@ -20,223 +42,315 @@ import (
 type column struct {
 	*schema.Column
 
-	quoted, kind string // its name and type in SQL
-	nodeType     string // the type in which nodes read it, if they do
-	sampled      bool   // nodeRows has it
-	written      bool   // nodes send its value
+	sqlName  string // its quoted name
+	sqlType  string // its type in the file
+	nodeType string // the type that nodes expect, or "" for a column of the owner's own
+
+	writtenByNodes bool // nodes of this version send its value
+	inNodeRows     bool // the samples start with a value for it: it is created_time, or nodes of every version send it
 }
 
-// table checks that everything that nodes use is in the file.
-func (r *review) table() {
-	prices := r.file.Prices
-	for _, used := range columns.All().Columns {
-		if _, found := prices.Column(used.Name); !found {
-			r.harm(prices, "has no column %s, which nodes need; restore it, and create a view if you want other columns", used.Name)
-			r.unknown = append(r.unknown, used.Name)
-		}
-	}
-	if _, found := r.file.Schema.Table("price_store"); !found {
-		r.harm(prices, "needs the table price_store beside it; restore that table")
-	}
-	if schemafile.Attribute[*postgres.Partition](prices.Attrs) != nil {
-		r.caution(prices, "has a partition block, so nodes can't store a row until its partition exists; "+
-			"create the partitions, or leave the block out and run migrate --partition")
-	}
-}
-
-// columns checks each column, in the order in which an insert computes them, and records the steps of that insert.
-func (r *review) columns(ctx context.Context) {
+// checkColumns checks each column in the order in which an insert computes them, and records the insert in r.steps.
+func (r *review) checkColumns(ctx context.Context) {
 	all := r.describeColumns()
-	var first []string
+	r.startInsert(ctx, all)
 	for _, c := range all {
-		first = append(first, r.initialValue(ctx, c)+" AS "+c.quoted)
-	}
-	r.steps = []step{{strings.Join(first, ", "), "prices"}}
-	for _, c := range all {
-		if !c.written && r.file.FillOf(c.Column) == nil && schemafile.Generated(c.Column) == nil {
-			r.defaultValue(ctx, all, c)
+		if !c.writtenByNodes && r.file.FillOf(c.Column) == nil && schemafile.Generated(c.Column) == nil {
+			r.applyDefault(ctx, all, c)
 		}
 	}
-	filled := slices.DeleteFunc(slices.Clone(all), func(c column) bool { return r.file.FillOf(c.Column) == nil })
-	slices.SortFunc(filled, func(a, b column) int { return schemafile.FillOrder(a.Name, b.Name) })
+	filled := r.filledInOrder(all)
 	for _, c := range filled {
-		r.compute(ctx, all, c, r.fill(c))
+		r.applyFormula(ctx, all, c, r.fillFormula(c))
 	}
 	for _, c := range all {
-		if generated := schemafile.Generated(c.Column); generated != nil && !c.written {
-			r.compute(ctx, all, c, formula{"generation expression", generated.Expr, generated.Expr, "prices"})
+		if generated := schemafile.Generated(c.Column); generated != nil && !c.writtenByNodes {
+			r.applyFormula(ctx, all, c, formula{generationKind, generated.Expr})
 		}
 	}
-	inputs := r.inputs(ctx, all)
-	for _, c := range filled {
-		r.fillOrder(ctx, inputs, c, r.fill(c))
-	}
-	r.createdTime(ctx)
+	r.checkFillOrder(ctx, all, filled)
+	r.checkCreatedTime(ctx)
 }
 
+// describeColumns returns the columns of the file's prices table.
 func (r *review) describeColumns() (all []column) {
 	nodeTypes := map[string]string{}
 	for _, used := range columns.All().Columns {
 		nodeTypes[used.Name] = used.Type
 	}
+	writtenByThisVersion := strings.Split(columns.Written().String(), ", ")
+	writtenByEveryVersion := strings.Split(grants.Written, ", ")
 	for _, c := range r.file.Prices.Columns {
-		kind, err := postgres.FormatType(c.Type.Type)
+		sqlType, err := postgres.FormatType(c.Type.Type)
 		if err != nil {
-			r.harm(c, "has an invalid type: %v", err)
+			r.report(Harmful, c, "has an invalid type: %v", err)
 		}
 		all = append(all, column{
-			Column: c, quoted: pgx.Identifier{c.Name}.Sanitize(), kind: kind, nodeType: nodeTypes[c.Name],
-			sampled: slices.Contains(strings.Split(grants.Written+", created_time", ", "), c.Name),
-			written: slices.Contains(strings.Split(columns.Written().String(), ", "), c.Name),
+			Column:         c,
+			sqlName:        pgx.Identifier{c.Name}.Sanitize(),
+			sqlType:        sqlType,
+			nodeType:       nodeTypes[c.Name],
+			writtenByNodes: slices.Contains(writtenByThisVersion, c.Name),
+			inNodeRows:     slices.Contains(writtenByEveryVersion, c.Name) || c.Name == "created_time",
 		})
 	}
 	return all
 }
 
-// initialValue checks a column's type, and returns SQL for its value before any default or trigger.
-func (r *review) initialValue(ctx context.Context, c column) string {
-	identity := schemafile.Attribute[*postgres.Identity](c.Attrs)
-	if c.written && (schemafile.Generated(c.Column) != nil || identity != nil && identity.Generation != "BY DEFAULT") {
-		r.harm(c.Column, "can't be generated, because nodes write it; add a column with another name instead")
-	}
-	if identity != nil && c.kind == "smallint" {
-		r.caution(c.Column, "runs out of values after 32,767 inserts, and then no row can be stored; use type = bigint")
-	}
-	usable := r.usableType(ctx, c)
-	switch {
-	case c.written && c.sampled && usable:
-		return c.quoted + "::" + c.kind
-	case c.written && c.sampled:
-		return c.quoted
-	case c.written || !usable || identity != nil:
-		r.unknown = append(r.unknown, c.Name)
-		return "NULL"
-	}
-	return "NULL::" + c.kind
+// filledInOrder returns the columns that have a fill, in the order in which their triggers run.
+func (r *review) filledInOrder(all []column) []column {
+	filled := slices.DeleteFunc(slices.Clone(all), func(c column) bool { return r.file.FillOf(c.Column) == nil })
+	slices.SortFunc(filled, func(a, b column) int { return schemafile.FillOrder(a.Name, b.Name) })
+	return filled
 }
 
-// usableType checks that a column's type exists, and that it keeps what nodes write.
-func (r *review) usableType(ctx context.Context, c column) bool {
-	const syntaxError = "42601"
-	if c.kind == c.nodeType {
+// startInsert checks each column's definition, and records the first step of the insert: the row before any formula.
+func (r *review) startInsert(ctx context.Context, all []column) {
+	var values []string
+	for _, c := range all {
+		r.checkGenerated(c)
+		typeIsUsable := r.checkType(ctx, c)
+		value, isSampled := initialValue(c, typeIsUsable)
+		if !isSampled {
+			r.unsampled = append(r.unsampled, c.Name)
+		}
+		values = append(values, value+" AS "+c.sqlName)
+	}
+	r.steps = []step{{selectList: strings.Join(values, ", "), rowName: "prices"}}
+}
+
+// initialValue returns SQL for a column's value before any formula, and whether the samples can simulate the column.
+func initialValue(c column, typeIsUsable bool) (value string, isSampled bool) {
+	switch {
+	case c.writtenByNodes && !c.inNodeRows: // only newer nodes send it
+		return "NULL", false
+	case c.writtenByNodes && typeIsUsable:
+		return c.sqlName + "::" + c.sqlType, true
+	case c.writtenByNodes: // keep the nodes' type, so that the formulas that use the column can still be tested
+		return c.sqlName, true
+	case !typeIsUsable, schemafile.Attribute[*postgres.Identity](c.Attrs) != nil:
+		return "NULL", false
+	default: // a formula may replace the null
+		return "NULL::" + c.sqlType, true
+	}
+}
+
+// checkGenerated checks a column whose values Postgres generates, from an expression or as an identity.
+func (r *review) checkGenerated(c column) {
+	identity := schemafile.Attribute[*postgres.Identity](c.Attrs)
+	rejectsValues := schemafile.Generated(c.Column) != nil || identity != nil && identity.Generation != "BY DEFAULT"
+	if c.writtenByNodes && rejectsValues {
+		r.report(Harmful, c.Column, "can't be generated, because nodes write it; add a column with another name instead")
+	}
+	if identity != nil && c.sqlType == "smallint" {
+		r.report(Risky, c.Column, "runs out of values after 32,767 inserts, and then no row can be stored; use type = bigint")
+	}
+}
+
+// checkType checks that a column's type exists, and that it preserves what nodes write. For example, numeric(20, 2)
+// would round ordinary prices, which is harmful. varchar(10) holds ordinary pairs but not the longest, which is risky.
+// It returns whether the simulation can cast values to the type.
+func (r *review) checkType(ctx context.Context, c column) (usable bool) {
+	if c.sqlType == c.nodeType {
 		return true
 	}
-	if _, is := c.Type.Type.(*postgres.SerialType); is {
+	if _, isSerial := c.Type.Type.(*postgres.SerialType); isSerial { // serial is valid only in a table
 		return false
 	}
-	category := func(kind string) string {
-		return "(SELECT typcategory FROM pg_type WHERE oid = pg_typeof((SELECT NULL::" + kind + " WHERE false)))"
+	exists := r.query(ctx, "SELECT "+typeCategory(c.sqlType)+" IS NOT NULL")
+	// A syntax error proves nothing, because sql("text COMPRESSION lz4") is valid in a table but not in a cast.
+	if exists.outcome == failed && exists.err.Code != syntaxError {
+		r.report(Harmful, c.Column, "can't be created: %s; correct the type, or create it with SQL first", exists.err.Message)
 	}
-	exists := r.ask(ctx, "SELECT "+category(c.kind)+" IS NOT NULL")
-	if exists.mistake != nil && exists.mistake.Code != syntaxError { // sql("text COMPRESSION lz4") is valid only in a table
-		r.harm(c.Column, "can't be created: %s; correct the type, or create it with SQL first", exists.mistake.Message)
-	}
-	if !exists.yes || !c.sampled {
-		return exists.yes
-	}
-	// Unlike a cast to text, concat keeps the padding of char(n). A type that is merely too small for the
-	// default network's name or for BTC is left to the test with the largest values.
-	const query = "SELECT %s = %s AND bool_and(concat(%s::%s)::%s = %[3]s) FROM %[6]s prices WHERE network <> 'gossip-price'"
-	keeps := func(samples string) answer {
-		return r.ask(ctx, fmt.Sprintf(query,
-			category(c.kind), category(c.nodeType), c.quoted, c.kind, c.nodeType, rows(samples)))
-	}
-	if a := keeps(ordinary); a.no || a.mistake != nil {
-		r.harm(c.Column, "has the type %s, which alters or rejects what nodes write; use type = %s, "+
-			"and convert the value in a view or in a column of your own", c.kind, c.nodeType)
+	if exists.outcome != isTrue {
 		return false
 	}
-	if a := keeps(largest); a.no || a.mistake != nil {
-		r.caution(c.Column, "has the type %s, which is too small for some values that nodes can write; "+
-			"unless you are sure of your network's values, use type = %s", c.kind, c.nodeType)
+	if !c.inNodeRows { // there are no values to preserve
+		return true
+	}
+	if r.typeAlters(ctx, c, ordinarySamples) {
+		r.report(Harmful, c.Column, "has the type %s, which alters or rejects what nodes write; use type = %s, "+
+			"and convert the value in a view or in a column of your own", c.sqlType, c.nodeType)
+		return false
+	}
+	if r.typeAlters(ctx, c, largestSamples) {
+		r.report(Risky, c.Column, "has the type %s, which is too small for some values that nodes can write; "+
+			"unless you are sure of your network's values, use type = %s", c.sqlType, c.nodeType)
 	}
 	return true
 }
 
-var (
-	// relativeTime matches a constant that Postgres replaces with a time when it creates the column.
-	relativeTime = regexp.MustCompile(`(?i)^'\s*(now|today|tomorrow|yesterday)\b[^']*'(::[\w ]*time[\w ]*|::date)?$`)
-	quotedCall   = regexp.MustCompile(`^'\w+\(.*\)'$`)
+// typeAlters reports whether a column's type is of another category than nodes expect, or changes or rejects the value
+// of a sample on its way into the column and back.
+func (r *review) typeAlters(ctx context.Context, c column, samples string) bool {
+	sameCategory := typeCategory(c.sqlType) + " = " + typeCategory(c.nodeType)
+	// Unlike a cast to text, concat keeps the padding of char(n).
+	sameValue := fmt.Sprintf("concat(%s::%s)::%s = %[1]s", c.sqlName, c.sqlType, c.nodeType)
+	// This leaves out the sample with the default network's name and the price of BTC. Not every network needs room for
+	// those, so a type that is too small only for them must not count as harmful.
+	from := sampleRows(samples) + " prices WHERE network <> 'gossip-price'"
+	preserved := r.query(ctx, "SELECT "+sameCategory+" AND bool_and("+sameValue+") FROM "+from)
+	return preserved.outcome == isFalse || preserved.outcome == failed
+}
+
+// typeCategory returns SQL for the category of a type, such as number, string or time.
+func typeCategory(sqlType string) string {
+	return "(SELECT typcategory FROM pg_type WHERE oid = pg_typeof((SELECT NULL::" + sqlType + " WHERE false)))"
+}
+
+// formula is the SQL that gives a column its value.
+type formula struct {
+	kind    formulaKind
+	fileSQL string // as the file has it
+}
+
+// formulaKind is what messages call a formula.
+type formulaKind string
+
+const (
+	defaultKind    formulaKind = "a default"
+	fillKind       formulaKind = "a fill"
+	generationKind formulaKind = "a generation expression"
 )
 
-func (r *review) defaultValue(ctx context.Context, all []column, c column) {
+// fillFormula returns the formula of a column that has a fill.
+func (r *review) fillFormula(c column) formula {
+	return formula{fillKind, r.file.FillOf(c.Column).Expression}
+}
+
+// expression returns the formula as an insert evaluates it. For a fill, that is the SELECT in its trigger.
+func (f formula) expression() string {
+	if f.kind == fillKind {
+		return parenthesize("SELECT " + parenthesize(f.fileSQL) + " FROM (SELECT new.*) new_row")
+	}
+	return parenthesize(f.fileSQL)
+}
+
+// rowName returns the name by which the expression can refer to the inserted row.
+func (f formula) rowName() string {
+	if f.kind == fillKind {
+		return "new"
+	}
+	return "prices"
+}
+
+// cast returns the expression, cast to a column's type.
+func (f formula) cast(c column) string { return f.expression() + "::" + c.sqlType }
+
+// assigned is like cast, but fails wherever the insert would. If two types have only an explicit cast, a trigger
+// converts through text instead. So a fill can't put a boolean into an integer column, although true::int is valid.
+func (f formula) assigned(c column) string {
+	if f.kind != fillKind {
+		return f.cast(c)
+	}
+	return fmt.Sprintf(`CASE WHEN EXISTS (SELECT FROM pg_cast WHERE castcontext = 'e' AND castsource = pg_typeof(%s)
+			AND casttarget = pg_typeof(%s)) THEN concat(%[1]s)::%[3]s ELSE %[2]s END`, f.expression(), f.cast(c), c.sqlType)
+}
+
+var (
+	// relativeTime matches a constant such as 'now', which Postgres replaces with a fixed time when it creates the column.
+	relativeTime = regexp.MustCompile(`(?i)^'\s*(now|today|tomorrow|yesterday)\b[^']*'(::[\w ]*time[\w ]*|::date)?$`)
+	// quotedCall matches a string that looks like a function call, such as 'gen_random_uuid()'.
+	quotedCall = regexp.MustCompile(`^'\w+\(.*\)'$`)
+)
+
+// applyDefault is applyFormula for a column's default, which is NULL if it has none. It first looks for a missing
+// sql(".."), which turns a function call into a constant.
+func (r *review) applyDefault(ctx context.Context, all []column, c column) {
 	value := schemafile.DefaultSQL(c.Column)
 	if _, isTime := c.Type.Type.(*schema.TimeType); isTime && relativeTime.MatchString(value) {
-		r.harm(c.Column, `would give every row the time of the migration; write default = sql("now()")`)
-		r.unknown = append(r.unknown, c.Name)
+		r.report(Harmful, c.Column, `would give every row the time of the migration; write default = sql("now()")`)
+		r.unsampled = append(r.unsampled, c.Name)
 		return
 	}
 	if quotedCall.MatchString(value) {
-		r.caution(c.Column, `has the text %s as its default; to call the function, write default = sql("..")`, value)
+		r.report(Risky, c.Column, `has the text %s as its default; to call the function, write default = sql("..")`, value)
 	}
-	r.compute(ctx, all, c, formula{"default", value, value, "prices"})
+	r.applyFormula(ctx, all, c, formula{defaultKind, value})
 }
 
-// formula gives a column its value.
-type formula struct {
-	what, fromFile string // its name for the user, and its SQL as written
-	sql, alias     string // its SQL in an insert, and the name of the row there
-}
-
-// fill returns the formula of a column that has a fill.
-func (r *review) fill(c column) formula {
-	expression := r.file.FillOf(c.Column).Expression
-	return formula{"fill", expression, "SELECT " + group(expression) + " FROM (SELECT new.*) new_row", "new"}
-}
-
-// compute checks a column's formula, and adds it to the steps.
-func (r *review) compute(ctx context.Context, all []column, c column, f formula) {
-	if !c.written && slices.Contains(r.unknown, c.Name) {
+// applyFormula checks a column's formula. If it works, the samples get its values. Otherwise the column is unsampled.
+func (r *review) applyFormula(ctx context.Context, all []column, c column, f formula) {
+	if !c.writtenByNodes && slices.Contains(r.unsampled, c.Name) { // it is an identity, or its type isn't usable
 		return
 	}
-	value := group(f.sql) + "::" + c.kind
-	forAll := func(condition string) answer {
-		return r.ask(ctx, "SELECT bool_and("+condition+") FROM "+rows(ordinary, r.steps...)+" "+f.alias, f.fromFile)
+	if mentions(f.fileSQL, "select", "nextval") {
+		r.report(Risky, c.Column, "has %s that runs with the nodes' privileges; "+
+			"if it uses a table or a sequence, grant their roles access", f.kind)
 	}
-	assigned := value
-	if f.what == "fill" { // where a cast would have to be explicit, the trigger converts the value through text
-		assigned = fmt.Sprintf(`CASE WHEN EXISTS (SELECT FROM pg_cast WHERE castcontext = 'e' AND castsource = pg_typeof(%s)
-			AND casttarget = pg_typeof(%s)) THEN concat(%[1]s)::%[3]s ELSE %[2]s END`, group(f.sql), value, c.kind)
+	works := r.checkFormula(ctx, c, f)
+	if r.dependsOnNetwork(f.fileSQL) || dependsOnTime(f.fileSQL) {
+		r.markNetworkSpecific(c.Name)
 	}
-	a := forAll("num_nulls(" + assigned + ") = 0")
-	text, isText := c.Type.Type.(*schema.StringType)
-	part, isSpecific := "has a "+f.what+" that", r.isSpecific(f.fromFile)
-	if isSpecific {
-		r.specific = append(r.specific, c.Name)
-	}
-	if mentions([]string{f.fromFile}, "select", "nextval") {
-		r.caution(c.Column, "%s runs with the nodes' privileges; if it uses a table or a sequence, grant their roles access", part)
-	}
-	certain := !isSpecific && !mentions([]string{f.fromFile}, "price")
 	switch {
-	case a.mistake != nil:
-		r.fails(c.Column, a.certain, part, a.mistake.Message)
-	case a.no && !c.Type.Null:
-		r.fails(c.Column, certain, part, "its value is null without coalesce")
-	case isText && text.Size > 0 && forAll(fmt.Sprintf("length(rtrim(%s::text)) <= %d", group(f.sql), text.Size)).no:
-		r.fails(c.Column, certain, part, "its value is too long for "+c.kind) // the cast would cut it
-	case c.written: // only older nodes need the formula
-	case a.yes || a.no:
-		list := make([]string, len(all))
-		for i, other := range all {
-			list[i] = other.quoted
-			if other.Column == c.Column {
-				list[i] = value + " AS " + c.quoted
-			}
-		}
-		r.steps = append(r.steps, step{strings.Join(list, ", "), f.alias})
-		return
-	}
-	if !c.written {
-		r.unknown = append(r.unknown, c.Name)
+	case c.writtenByNodes: // the fill runs only for older nodes, which don't send the column
+	case works:
+		r.addStep(all, c, f)
+	default:
+		r.unsampled = append(r.unsampled, c.Name)
 	}
 }
 
-// createdTime checks the column by which readers follow the table.
-func (r *review) createdTime(ctx context.Context) {
+// checkFormula evaluates a formula on the samples, and returns whether it is known to work for all of them. It can
+// fail an insert in three ways:
+//
+//   - It raises an error. Invalid SQL is harmful. So is an error in the data, such as a division by zero, unless the
+//     formula depends on the network, or the error is the overflow of a price. See errorSeverity.
+//   - Its value is null, in a column that doesn't allow that.
+//   - Its value is too long for the column.
+//
+// The last two are harmful unless the formula depends on the network, a time or the price. See badValueSeverity.
+func (r *review) checkFormula(ctx context.Context, c column, f formula) (works bool) {
+	notNull := r.holdsForSamples(ctx, f, "num_nulls("+f.assigned(c)+") = 0")
+	culprit := string(f.kind)
+	switch {
+	case notNull.outcome == failed:
+		r.reportFailedInsert(notNull.severity, c.Column, culprit, notNull.err.Message)
+	case notNull.outcome == isFalse && !c.Type.Null:
+		r.reportFailedInsert(r.badValueSeverity(f.fileSQL), c.Column, culprit, "its value is null without coalesce")
+	case r.isTooLong(ctx, c, f):
+		r.reportFailedInsert(r.badValueSeverity(f.fileSQL), c.Column, culprit, "its value is too long for "+c.sqlType)
+	default:
+		return notNull.outcome != inconclusive
+	}
+	return false
+}
+
+// isTooLong reports whether a formula's value exceeds the length of a column such as varchar(3). That needs a query of
+// its own, because a cast silently cuts the value that an insert would reject.
+func (r *review) isTooLong(ctx context.Context, c column, f formula) bool {
+	text, isText := c.Type.Type.(*schema.StringType)
+	if !isText || text.Size <= 0 {
+		return false
+	}
+	fits := fmt.Sprintf("length(rtrim(%s::text)) <= %d", f.expression(), text.Size)
+	return r.holdsForSamples(ctx, f, fits).outcome == isFalse
+}
+
+// holdsForSamples tests a condition about a formula on every ordinary sample, after the steps so far. The result is
+// inconclusive if the formula mentions an unsampled column.
+func (r *review) holdsForSamples(ctx context.Context, f formula, condition string) result {
+	from := sampleRows(ordinarySamples, r.steps...) + " " + f.rowName()
+	return r.query(ctx, "SELECT bool_and("+condition+") FROM "+from, f.fileSQL)
+}
+
+// addStep records the step of the insert that sets one column from its formula, and keeps the other columns.
+func (r *review) addStep(all []column, c column, f formula) {
+	values := make([]string, len(all))
+	for i, other := range all {
+		values[i] = other.sqlName
+		if other.Column == c.Column {
+			values[i] = f.cast(c) + " AS " + c.sqlName
+		}
+	}
+	r.steps = append(r.steps, step{selectList: strings.Join(values, ", "), rowName: f.rowName()})
+}
+
+// checkCreatedTime checks that created_time is the time of the insert, because readers find new rows by it.
+func (r *review) checkCreatedTime(ctx context.Context) {
 	const isNow = "(created_time BETWEEN now() - interval '1 minute' AND clock_timestamp() + interval '1 minute') IS TRUE"
-	if r.ask(ctx, "SELECT bool_and("+isNow+") FROM "+r.stored(), "created_time").no {
+	if r.query(ctx, "SELECT bool_and("+isNow+") FROM "+r.storedRows(), "created_time").outcome == isFalse {
 		c, _ := r.file.Prices.Column("created_time")
-		r.harm(c, `must be the time of the insert, because readers follow the table by it; write default = sql("now()")`)
+		r.report(Harmful, c, `must be the time of the insert, because readers follow the table by it; write default = sql("now()")`)
 	}
 }

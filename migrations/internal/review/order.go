@@ -1,5 +1,14 @@
 package review
 
+// An insert computes the defaults, then the fills in the order of their columns' names, and then the generated columns.
+// A fill that uses a later column sees NULL there. For example, if the columns bps and spread both have a fill, that of
+// bps runs first:
+//
+//	fill of bps                          effect                        severity
+//	spread / price                       is null, so the insert fails  Harmful
+//	coalesce(spread, 0)                  always stores 0               Harmful
+//	coalesce(spread, highest - lowest)   stores the right value        Risky
+
 import (
 	"context"
 	"fmt"
@@ -12,58 +21,68 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
 
-// An insert computes the defaults, then the fills in schemafile.FillOrder, and then the generated columns. A fill that
-// uses a later column sees NULL there. That either fails the insert or, behind a coalesce, stores a wrong value.
-
 // input is a column that a fill could use.
 type input struct {
-	name, kind        string
-	filled, generated bool
+	name, sqlType string
+	filled        bool // it is null until its own fill runs
+	generated     bool // it is null until all fills have run
 }
 
-// inputs returns the columns of the file, and those that only the database has.
-func (r *review) inputs(ctx context.Context, all []column) (inputs []input) {
+// checkFillOrder reports each fill that uses a column which gets its value later. It needs all steps of the insert.
+func (r *review) checkFillOrder(ctx context.Context, all, filled []column) {
+	inputs := append(r.inputsInFile(all), r.inputsOutsideFile(ctx)...)
+	for _, c := range filled {
+		f := r.fillFormula(c)
+		problem := r.firstOrderProblem(ctx, c, f, inputs)
+		if problem == "" {
+			continue
+		}
+		if r.hasFallback(ctx, c, f) {
+			r.report(Risky, c.Column, "has a fill that uses %s", problem)
+			continue
+		}
+		// The column's other problems, such as a null value, are symptoms of this one.
+		r.problems = slices.DeleteFunc(r.problems, func(p Problem) bool { return p.Object == c.Column })
+		r.report(Harmful, c.Column, "has a fill that uses %s", problem)
+	}
+}
+
+func (r *review) inputsInFile(all []column) (inputs []input) {
 	for _, c := range all {
 		inputs = append(inputs, input{
-			name: c.Name, kind: c.kind, generated: schemafile.Generated(c.Column) != nil,
-			filled: r.file.FillOf(c.Column) != nil && !c.written, // if nodes write it, it has a value from the start
+			name:      c.Name,
+			sqlType:   c.sqlType,
+			filled:    r.file.FillOf(c.Column) != nil && !c.writtenByNodes, // what nodes write has a value from the start
+			generated: schemafile.Generated(c.Column) != nil,
 		})
 	}
+	return inputs
+}
+
+// inputsOutsideFile returns the columns that only the database has.
+func (r *review) inputsOutsideFile(ctx context.Context) (inputs []input) {
 	if len(r.file.Fills) == 0 || r.err != nil {
-		return inputs
+		return nil
 	}
 	const query = `SELECT attname, format_type(atttypid, atttypmod), attgenerated <> '',
 			EXISTS (SELECT FROM pg_trigger WHERE tgrelid = attrelid AND tgname = ($1 || attname)::name AND tgenabled <> 'D')
 		FROM pg_attribute WHERE attrelid = to_regclass(quote_ident(current_schema()) || '.prices') AND attnum > 0 AND NOT attisdropped`
-	fields := func(in *input) []any { return []any{&in.name, &in.kind, &in.generated, &in.filled} }
-	var stored []input
-	stored, r.err = sqlrows.Collect(ctx, r.tx, fields, query, schemafile.FillPrefix(r.file.Prices))
-	return append(inputs, slices.DeleteFunc(stored, func(in input) bool {
+	fields := func(in *input) []any { return []any{&in.name, &in.sqlType, &in.generated, &in.filled} }
+	inputs, r.err = sqlrows.Collect(ctx, r.tx, fields, query, schemafile.FillPrefix(r.file.Prices))
+	return slices.DeleteFunc(inputs, func(in input) bool {
 		_, inFile := r.file.Prices.Column(in.name)
 		return inFile
-	})...)
+	})
 }
 
-// fillOrder reports a fill that uses a column which gets its value later. It needs all steps of the insert.
-//
-// That is harmful unless the fill has a fallback, as in coalesce(spread, highest - lowest). To tell, it computes the fill
-// again for the finished samples, where no column is missing, and compares that with the value that the insert stored.
-func (r *review) fillOrder(ctx context.Context, inputs []input, c column, f formula) {
+// firstOrderProblem describes the first input that a column's fill uses too early. It returns "" if there is none.
+func (r *review) firstOrderProblem(ctx context.Context, c column, f formula, inputs []input) string {
 	for _, in := range inputs {
-		problem := orderProblem(c.Name, in)
-		if problem == "" || !r.uses(ctx, f, inputs, in) {
-			continue
+		if problem := orderProblem(c.Name, in); problem != "" && r.uses(ctx, f, inputs, in) {
+			return problem
 		}
-		query := fmt.Sprintf("SELECT bool_and(to_jsonb(%s) IS NOT DISTINCT FROM to_jsonb(%s::%s)) FROM %s %s",
-			c.quoted, group(f.sql), c.kind, rows(varied, r.steps...), f.alias)
-		if r.ask(ctx, query, c.Name, f.fromFile).yes {
-			r.caution(c.Column, "has a fill that uses %s", problem)
-			return
-		}
-		r.problems = slices.DeleteFunc(r.problems, func(p Problem) bool { return p.Object == c.Column }) // only symptoms
-		r.harm(c.Column, "has a fill that uses %s", problem)
-		return
 	}
+	return ""
 }
 
 // orderProblem says why the fill of the named column can't use an input, and how to fix that. It returns "" if it can.
@@ -78,19 +97,29 @@ func orderProblem(name string, in input) string {
 	return ""
 }
 
-// uses reports whether a formula refers to an input. Containing its name isn't enough, as year in extract(year FROM ..)
+// uses reports whether a formula refers to an input. Mentioning its name isn't enough, as year in extract(year FROM ..)
 // shows. So Postgres parses the formula for a row that has every other input, and says whether a column is missing.
-func (r *review) uses(ctx context.Context, f formula, inputs []input, used input) bool {
-	const undefinedColumn = "42703"
-	if !mentions([]string{f.fromFile}, used.name) {
+func (r *review) uses(ctx context.Context, f formula, inputs []input, candidate input) bool {
+	if !mentions(f.fileSQL, candidate.name) {
 		return false
 	}
 	var others []string
 	for _, in := range inputs {
-		if in.name != used.name && mentions([]string{f.fromFile}, in.name) {
-			others = append(others, "NULL::"+in.kind+" AS "+pgx.Identifier{in.name}.Sanitize())
+		if in.name != candidate.name && mentions(f.fileSQL, in.name) {
+			others = append(others, "NULL::"+in.sqlType+" AS "+pgx.Identifier{in.name}.Sanitize())
 		}
 	}
-	a := r.ask(ctx, fmt.Sprintf("SELECT count(%s) = 0 FROM (SELECT %s) %s WHERE false", group(f.sql), strings.Join(others, ", "), f.alias))
-	return a.mistake != nil && a.mistake.Code == undefinedColumn
+	// The query reads no samples, so it must run even if the formula mentions an unsampled column.
+	parsed := r.query(ctx, fmt.Sprintf("SELECT count(%s) = 0 FROM (SELECT %s) %s WHERE false",
+		f.expression(), strings.Join(others, ", "), f.rowName()))
+	return parsed.outcome == failed && parsed.err.Code == undefinedColumn
+}
+
+// hasFallback reports whether a fill is known to store the right value although one of its inputs is still null. It
+// evaluates the fill again on the finished samples, where every input has its value, and compares the two results.
+func (r *review) hasFallback(ctx context.Context, c column, f formula) bool {
+	// Some types, such as json, have no equality operator, but all convert to jsonb.
+	statement := fmt.Sprintf("SELECT bool_and(to_jsonb(%s) IS NOT DISTINCT FROM to_jsonb(%s)) FROM %s %s",
+		c.sqlName, f.cast(c), sampleRows(variedSamples, r.steps...), f.rowName())
+	return r.query(ctx, statement, c.Name, f.fileSQL).outcome == isTrue
 }

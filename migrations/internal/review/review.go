@@ -1,72 +1,68 @@
-// Package review checks the prices table of schema.hcl against the rows that nodes write.
+// Package review finds the edits to the prices table in schema.hcl that would alter, lose or duplicate the nodes' rows.
 //
-// Postgres evaluates each type, expression and key on sample rows, in a read-only SELECT. That needs no table and no
-// privilege, fires no trigger, and tells which object is at fault.
+// Postgres accepts many such edits, and the damage shows only when a node inserts a price. For example, the owner adds
+// a column with this fill:
 //
-// The samples only guess at the user's network. So a failure counts as harmful only if it would occur in every network.
+//	fill = sql("price / (highest - lowest)")
+//
+// The migration succeeds on an empty table. Later, all members observe 3192.43, so highest - lowest is 0, the insert
+// fails, and the price is missing.
+//
+// The review finds that beforehand. It has Postgres evaluate each type, expression and key of the file on a few sample
+// rows, one of which has lowest = highest. It uses only read-only SELECTs, which need no table and no privilege, fire
+// no trigger, and show which object is at fault.
+//
+// The samples are only a guess at the owner's network, so each problem has a [Severity]. The members of any network
+// can agree exactly, so the fill above is [Harmful], and migrate rejects it. The fill
+// CASE pair WHEN 'ETH-USD' THEN 1 END fails too, because it is null for the sample of SOL-USD. But the owner's network
+// may have only ETH-USD, so that fill is [Risky], and migrate applies it with a warning.
 package review
 
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
-	"regexp"
-	"slices"
 	"strings"
 
-	"ariga.io/atlas/sql/schema"
-	"github.com/jackc/pgx/v5/pgconn"
+	"ariga.io/atlas/sql/postgres"
 
+	"github.com/gossip-price/gossip-price/migrations/columns"
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 )
 
 // Problem is a finding about an object of the prices table.
 type Problem struct {
-	Object any    // the table, or one of its columns, indexes, checks or keys
-	Text   string // names the line and the fix
-	// Harmful means that a network's ordinary rows would be altered, lost or duplicated. Otherwise, that depends on the
-	// network, and may be what the owner wants.
-	Harmful bool
+	Object   any    // the table, or one of its columns, indexes, checks or keys
+	Text     string // names the line and the fix
+	Severity Severity
 }
 
-// The samples can't predict the values of these columns and SQL words. Another time may decide a condition differently,
-// but SQL that can't process the samples' times can't process any others either.
-var (
-	names = []string{"network", "pair", "first_signer", "select", "current_setting", "current_user", "session_user"}
-	times = []string{"round_time", "observed_time", "lastsigned_time", "now"}
-)
-
+// review is the state of one call to Prices.
 type review struct {
 	tx   *sql.Tx
 	file *schemafile.File
 
-	steps    []step   // turn a node's row into a stored row
-	unknown  []string // the columns that the samples don't have
-	specific []string // the columns and SQL words whose values may be different in the user's network
+	// steps turn a row that a node sends into the row that Postgres stores. checkColumns builds them.
+	steps []step
+	// unsampled lists the columns for which the samples have no value. SQL that mentions one of them can't be tested.
+	unsampled []string
+	// networkSpecific lists the columns that are computed from a network word, a time word or another such column.
+	// The samples have values for them, but the owner's network may have quite different ones.
+	networkSpecific []string
+
 	problems []Problem
-	err      error // the first failure, after which the results are meaningless
+	err      error // the first failure of the review itself, such as a lost connection; no query runs after it
 }
 
 // Prices returns the problems of the file's prices table. It changes nothing.
 func Prices(ctx context.Context, tx *sql.Tx, file *schemafile.File) ([]Problem, error) {
-	r := review{tx: tx, file: file, specific: slices.Concat(names, times)}
-	const storedColumns = `SELECT string_agg(attname, E'\n') FROM pg_attribute
-		WHERE attrelid = to_regclass(quote_ident(current_schema()) || '.prices') AND attnum > 0`
-	var stored sql.NullString
-	r.err = tx.QueryRowContext(ctx, storedColumns).Scan(&stored)
-	for name := range strings.Lines(stored.String) {
-		name = strings.TrimSuffix(name, "\n")
-		if _, inFile := file.Prices.Column(name); !inFile { // the owner added it with SQL
-			r.unknown = append(r.unknown, name)
-		}
-	}
-	r.table()
-	// A hardened server may deny a function that the samples need. That must not be blamed on the file.
-	if r.ask(ctx, "SELECT bool_and(prices IS NOT NULL) FROM "+r.stored()).yes {
-		r.columns(ctx)
-		r.checks(ctx)
-		r.keys(ctx)
+	r := review{tx: tx, file: file}
+	r.markColumnsOutsideFile(ctx)
+	r.checkTable()
+	if r.canQuerySamples(ctx) {
+		r.checkColumns(ctx)
+		r.checkConstraints(ctx)
+		r.checkKeys(ctx)
 	}
 	if r.err != nil {
 		return nil, fmt.Errorf("check schema.hcl against sample rows: %w", r.err)
@@ -74,95 +70,60 @@ func Prices(ctx context.Context, tx *sql.Tx, file *schemafile.File) ([]Problem, 
 	return r.problems, nil
 }
 
-func (r *review) report(object any, harmful bool, text string) {
-	r.problems = append(r.problems, Problem{object, r.file.Describe(object) + " " + text, harmful})
-}
-
-func (r *review) harm(object any, format string, arguments ...any) {
-	r.report(object, true, fmt.Sprintf(format, arguments...))
-}
-
-func (r *review) caution(object any, format string, arguments ...any) {
-	r.report(object, false, fmt.Sprintf(format, arguments...))
-}
-
-// fails reports that an insert of a sample row would fail. part says what is at fault, such as "has a fill that".
-func (r *review) fails(object any, certain bool, part, reason string) {
-	if certain {
-		r.harm(object, "%s would make inserts fail: %s; correct it", part, reason)
-	} else {
-		r.caution(object, "%s fails for a sample price of ETH-USD, SOL-USD or BTC-USD: %s; "+
-			"correct it, unless your network's rows can't cause that", part, reason)
+// markColumnsOutsideFile marks the columns that only the database has as unsampled. The owner added them with SQL or
+// removed them from the file, and the file's expressions may still use them.
+func (r *review) markColumnsOutsideFile(ctx context.Context) {
+	const storedColumns = `SELECT string_agg(attname, E'\n') FROM pg_attribute
+		WHERE attrelid = to_regclass(quote_ident(current_schema()) || '.prices') AND attnum > 0`
+	var stored sql.NullString
+	r.err = r.tx.QueryRowContext(ctx, storedColumns).Scan(&stored)
+	for name := range strings.Lines(stored.String) {
+		name = strings.TrimSuffix(name, "\n")
+		if _, inFile := r.file.Prices.Column(name); !inFile {
+			r.unsampled = append(r.unsampled, name)
+		}
 	}
 }
 
-// isSpecific reports whether the value of some SQL may be different in the user's network.
-func (r *review) isSpecific(fromFile ...string) bool { return mentions(fromFile, r.specific...) }
-
-// answer is the result of a query for a boolean. With all of its fields empty, the query proved nothing.
-type answer struct {
-	yes, no bool
-	mistake *pgconn.PgError // an error that the file's SQL caused
-	certain bool            // the user's rows would cause it too
-}
-
-// ask runs a query that contains the given SQL from the file.
-func (r *review) ask(ctx context.Context, query string, fromFile ...string) answer {
-	if r.err != nil || mentions(fromFile, r.unknown...) {
-		return answer{}
+// checkTable checks that the file has everything that nodes use.
+func (r *review) checkTable() {
+	prices := r.file.Prices
+	for _, used := range columns.All().Columns {
+		if _, found := prices.Column(used.Name); !found {
+			r.report(Harmful, prices, "has no column %s, which nodes need; restore it, and create a view if you want other columns",
+				used.Name)
+			r.unsampled = append(r.unsampled, used.Name)
+		}
 	}
-	const begin = "SAVEPOINT review; SET LOCAL transaction_read_only = on; SET LOCAL statement_timeout = '10s'"
-	if _, r.err = r.tx.ExecContext(ctx, begin); r.err != nil {
-		return answer{}
+	if _, found := r.file.Schema.Table("price_store"); !found {
+		r.report(Harmful, prices, "needs the table price_store beside it; restore that table")
 	}
-	var result sql.NullBool
-	err := r.tx.QueryRowContext(ctx, query).Scan(&result)
-	failure, rejected := errors.AsType[*pgconn.PgError](err)
-	if !rejected && err != nil {
-		r.err = err
-		return answer{}
-	}
-	_, r.err = r.tx.ExecContext(ctx, "ROLLBACK TO review; RELEASE review")
-	if rejected && r.isMistake(failure, fromFile) {
-		return answer{mistake: failure, certain: r.isCertain(failure, fromFile)}
-	}
-	return answer{yes: result.Valid && result.Bool, no: result.Valid && !result.Bool}
-}
-
-// isMistake reports whether an insert would fail with this error too. Other errors come from the circumstances, such as
-// a call to nextval in a read-only query.
-func (r *review) isMistake(failure *pgconn.PgError, fromFile []string) bool {
-	switch failure.Code {
-	case "42501": // insufficient privilege
-		return false
-	case "42P01": // undefined table, which the migration may be about to create
-		isQueried := func(t *schema.Table) bool { return mentions(fromFile, "select") && mentions(fromFile, t.Name) }
-		return !slices.ContainsFunc(r.file.Schema.Tables, isQueried) && !mentions(fromFile, "nextval")
-	}
-	// Bad data, a domain's constraint, invalid SQL, or an error that a function raises.
-	return slices.Contains([]string{"22", "23", "42", "P0"}, failure.Code[:2])
-}
-
-// isCertain reports whether a mistake is independent of the network.
-func (r *review) isCertain(mistake *pgconn.PgError, fromFile []string) bool {
-	switch class := mistake.Code[:2]; {
-	case class == "42", mistake.Code == "22023": // invalid SQL, or an invalid argument such as a time zone
-		return !mentions(fromFile, "current_setting") // the nodes' role may have the setting
-	case mistake.Code == "22003" && mentions(fromFile, "price", "lowest", "highest"): // out of range
-		return false
-	default:
-		isTime := func(word string) bool { return slices.Contains(times, word) }
-		return class == "22" && !mentions(fromFile, slices.DeleteFunc(slices.Clone(r.specific), isTime)...)
+	if schemafile.Attribute[*postgres.Partition](prices.Attrs) != nil {
+		r.report(Risky, prices, "has a partition block, so nodes can't store a row until its partition exists; "+
+			"create the partitions, or leave the block out and run migrate --partition")
 	}
 }
 
-// mentions reports whether any of the SQL contains one of the words.
-func mentions(fromFile []string, words ...string) bool {
-	text := strings.Join(fromFile, " ")
-	return slices.ContainsFunc(words, func(word string) bool {
-		return regexp.MustCompile(`(?i)(^|\W)` + regexp.QuoteMeta(word) + `(\W|$)`).MatchString(text)
-	})
+// canQuerySamples reports whether the samples work without any SQL from the file. A hardened server may deny a function
+// that they need, and that must not be blamed on the file.
+func (r *review) canQuerySamples(ctx context.Context) bool {
+	return r.query(ctx, "SELECT bool_and(prices IS NOT NULL) FROM "+r.storedRows()).outcome == isTrue
 }
 
-// group puts parentheses around SQL from the file, which may end with a comment.
-func group(expression string) string { return "(" + expression + "\n)" }
+// report records a problem. Its text starts with the object's name and line, which the format continues.
+func (r *review) report(severity Severity, object any, format string, arguments ...any) {
+	text := r.file.Describe(object) + " " + fmt.Sprintf(format, arguments...)
+	r.problems = append(r.problems, Problem{Object: object, Text: text, Severity: severity})
+}
+
+// reportFailedInsert records that the insert of a sample would fail. culprit is the part of the object that is at
+// fault, such as "a fill".
+func (r *review) reportFailedInsert(severity Severity, object any, culprit, reason string) {
+	switch severity {
+	case Harmful:
+		r.report(Harmful, object, "has %s that would make inserts fail: %s; correct it", culprit, reason)
+	case Risky:
+		r.report(Risky, object, "has %s that fails for a sample price of ETH-USD, SOL-USD or BTC-USD: %s; "+
+			"correct it, unless your network's rows can't cause that", culprit, reason)
+	}
+}

@@ -1,0 +1,109 @@
+package review
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ariga.io/atlas/sql/schema"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// These are SQLSTATE codes of Postgres, and their classes, which are a code's first two characters.
+const (
+	classBadData    = "22"
+	classConstraint = "23" // in a SELECT, only a domain has constraints
+	classInvalidSQL = "42"
+	classRaised     = "P0" // by a PL/pgSQL function
+
+	numberOutOfRange      = "22003"
+	invalidArgument       = "22023" // such as an unknown time zone
+	insufficientPrivilege = "42501"
+	syntaxError           = "42601"
+	undefinedColumn       = "42703"
+	undefinedTable        = "42P01"
+)
+
+func errorClass(err *pgconn.PgError) string { return err.Code[:2] }
+
+// outcome is how a query for one boolean ended.
+type outcome int
+
+const (
+	// inconclusive means that the query proves nothing about the file. It was skipped, returned null, or failed for a
+	// reason that wouldn't affect an insert.
+	inconclusive outcome = iota
+	isTrue
+	isFalse
+	// failed means that the file's SQL raised an error that an insert of the sample would raise too.
+	failed
+)
+
+// result is the outcome of a query. Only a failed query has an error and its severity.
+type result struct {
+	outcome  outcome
+	err      *pgconn.PgError
+	severity Severity
+}
+
+// query runs a statement that selects one boolean. fileParts are the pieces of it that come from the file. If they
+// mention an unsampled column, the statement is skipped, because it would fail or mislead through no fault of theirs.
+func (r *review) query(ctx context.Context, statement string, fileParts ...string) result {
+	fileSQL := strings.Join(fileParts, " ")
+	if r.err != nil || mentions(fileSQL, r.unsampled...) {
+		return result{outcome: inconclusive}
+	}
+	value, err := r.queryReadOnly(ctx, statement)
+	switch {
+	case err != nil && r.wouldFailInsert(err, fileSQL):
+		return result{outcome: failed, err: err, severity: r.errorSeverity(err, fileSQL)}
+	case !value.Valid:
+		return result{outcome: inconclusive}
+	case value.Bool:
+		return result{outcome: isTrue}
+	default:
+		return result{outcome: isFalse}
+	}
+}
+
+// queryReadOnly runs a statement in a savepoint, so that the migration's transaction survives an error. It returns the
+// error with which Postgres rejects the statement. Any other error ends the review.
+func (r *review) queryReadOnly(ctx context.Context, statement string) (value sql.NullBool, rejection *pgconn.PgError) {
+	const begin = "SAVEPOINT review; SET LOCAL transaction_read_only = on; SET LOCAL statement_timeout = '10s'"
+	if _, r.err = r.tx.ExecContext(ctx, begin); r.err != nil {
+		return sql.NullBool{}, nil
+	}
+	if err := r.tx.QueryRowContext(ctx, statement).Scan(&value); err != nil && !errors.As(err, &rejection) {
+		r.err = err
+		return sql.NullBool{}, nil
+	}
+	_, r.err = r.tx.ExecContext(ctx, "ROLLBACK TO review; RELEASE review")
+	return value, rejection
+}
+
+// wouldFailInsert reports whether an insert would raise this error too. Other errors come from the way the review
+// runs, such as a call to nextval in a read-only query.
+func (r *review) wouldFailInsert(err *pgconn.PgError, fileSQL string) bool {
+	switch err.Code {
+	case insufficientPrivilege: // nodes insert with another role
+		return false
+	case undefinedTable: // the migration may be about to create the table or the sequence
+		isQueried := func(t *schema.Table) bool { return mentions(fileSQL, "select") && mentions(fileSQL, t.Name) }
+		return !slices.ContainsFunc(r.file.Schema.Tables, isQueried) && !mentions(fileSQL, "nextval")
+	}
+	return slices.Contains([]string{classBadData, classConstraint, classInvalidSQL, classRaised}, errorClass(err))
+}
+
+// mentions reports whether SQL contains one of the words, in any case. It doesn't parse the SQL, so a word inside a
+// string constant counts too.
+func mentions(fileSQL string, words ...string) bool {
+	return slices.ContainsFunc(words, func(word string) bool {
+		return regexp.MustCompile(`(?i)(^|\W)` + regexp.QuoteMeta(word) + `(\W|$)`).MatchString(fileSQL)
+	})
+}
+
+// parenthesize wraps SQL from the file. The line break keeps a trailing comment from swallowing the parenthesis.
+func parenthesize(expression string) string { return "(" + expression + "\n)" }
