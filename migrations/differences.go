@@ -143,7 +143,7 @@ func (m *migration) keepUnalterable(stored, wanted *schema.Table) {
 			continue
 		}
 		switch {
-		case m.harmful(to):
+		case m.harmful(to): // warnAboutFile reports it
 		case old == nil: // dropping it would lose its values
 			m.warn("column %s of table %s can't become a generated column; give it a new name in schema.hcl", to.Name, wanted.Name)
 		default:
@@ -154,8 +154,9 @@ func (m *migration) keepUnalterable(stored, wanted *schema.Table) {
 	}
 }
 
-// splitChanges sorts the changes to a table. Objects that exist only in the database belong to the user, so changes
-// that would drop them appear in no list.
+// splitChanges sorts the changes to a table into those that migrate applies, those that it only warns about, and those
+// that make it fail. Objects that exist only in the database belong to the user, so changes that would drop them appear
+// in no list.
 func splitChanges(table *schema.ModifyTable) (added, ignored, rejected []schema.Change) {
 	for _, change := range table.Changes {
 		switch change.(type) {

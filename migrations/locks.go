@@ -69,20 +69,22 @@ func beginWith(ctx context.Context, conn *sql.Conn, displace string) (*sql.Tx, e
 	return tx, nil
 }
 
-// retryOnLock repeats a transaction until it gets its locks, for up to lockTimeout. Each try waits briefly.
+// retryOnLock repeats a transaction until it gets its locks, for up to lockTimeout. Every query on the table queues
+// behind a try, so each try waits only briefly. holders lists the transactions that are using the table.
 //
-// If queries always overlap, the table is never free. So once every session that was in the way has finished, the last
-// try waits for all of lockTimeout. While a backup remains in the way, the waits stay brief.
+// Brief tries never succeed if queries always overlap. So it notes which transactions blocked the first try. While one
+// of them remains, such as an hour-long pg_dump, the tries stay brief. Once all of them have finished, the table's users
+// are evidently short-lived, such as a dashboard's 5-second queries, and one last try waits for all of lockTimeout.
 func retryOnLock(try func(wait time.Duration) error, pause func(), holders func() []string) error {
 	deadline := time.Now().Add(lockTimeout)
 	err := try(briefWait)
 	if !isLockTimeout(err) {
 		return err
 	}
-	inTheWay := holders()
+	firstBlockers := holders()
 	for isLockTimeout(err) && time.Now().Before(deadline) {
 		pause()
-		if !slices.ContainsFunc(holders(), func(h string) bool { return slices.Contains(inTheWay, h) }) {
+		if !slices.ContainsFunc(holders(), func(h string) bool { return slices.Contains(firstBlockers, h) }) {
 			return explainLockTimeout(try(lockTimeout))
 		}
 		err = try(briefWait)

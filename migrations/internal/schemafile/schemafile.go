@@ -88,7 +88,7 @@ func (f *File) missingPrices() error {
 
 // locate finds the block of each object. Atlas keeps a table's objects in the order of the file.
 func (f *File) locate(body *hclsyntax.Body) {
-	pair(f, []*schema.Schema{f.Schema}, children(body, "schema"))
+	matchBlocks(f, []*schema.Schema{f.Schema}, children(body, "schema"))
 	for _, block := range children(body, "table") {
 		if len(block.Labels) == 0 {
 			continue
@@ -98,15 +98,16 @@ func (f *File) locate(body *hclsyntax.Body) {
 			continue
 		}
 		f.blocks[table] = block
-		pair(f, table.Columns, children(block.Body, "column"))
-		pair(f, table.Checks(), children(block.Body, "check"))
-		pair(f, table.ForeignKeys, children(block.Body, "foreign_key"))
-		pair(f, table.Indexes, slices.Concat(children(block.Body, "index"), children(block.Body, "unique")))
-		pair(f, []*schema.Index{table.PrimaryKey}, children(block.Body, "primary_key"))
+		matchBlocks(f, table.Columns, children(block.Body, "column"))
+		matchBlocks(f, table.Checks(), children(block.Body, "check"))
+		matchBlocks(f, table.ForeignKeys, children(block.Body, "foreign_key"))
+		matchBlocks(f, table.Indexes, slices.Concat(children(block.Body, "index"), children(block.Body, "unique")))
+		matchBlocks(f, []*schema.Index{table.PrimaryKey}, children(block.Body, "primary_key"))
 	}
 }
 
-func pair[T any](f *File, objects []*T, blocks hclsyntax.Blocks) {
+// matchBlocks records the first block as the definition of the first object, and so on.
+func matchBlocks[T any](f *File, objects []*T, blocks hclsyntax.Blocks) {
 	for i := range min(len(objects), len(blocks)) {
 		f.blocks[objects[i]] = blocks[i]
 	}

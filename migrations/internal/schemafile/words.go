@@ -43,7 +43,8 @@ var topLevel = words{blocks: map[string]words{
 	}},
 }}
 
-// checkWords records the attributes and blocks in body that have no effect.
+// checkWords records the attributes and blocks in body that have no effect. It fails if a block is missing an attribute
+// that Atlas needs.
 func (f *File) checkWords(body *hclsyntax.Body, supported words) error {
 	names := strings.Fields(supported.attributes)
 	byLine := func(a, b *hclsyntax.Attribute) int {
@@ -66,10 +67,10 @@ func (f *File) checkWords(body *hclsyntax.Body, supported words) error {
 		case firstLine[name] != 0 && (inside.once || len(block.Labels) > 0):
 			f.Ignored = append(f.Ignored, at(line, fmt.Sprintf("%s is already defined on line %d, and only one of them "+
 				"can apply; rename or remove the other", name, firstLine[name])))
-		case inside.required != "" && block.Body.Attributes[inside.required] == nil:
-			missing = append(missing, errors.New(at(line, name+" needs the attribute "+inside.required)))
-			fallthrough
 		default:
+			if inside.required != "" && block.Body.Attributes[inside.required] == nil {
+				missing = append(missing, errors.New(at(line, name+" needs the attribute "+inside.required)))
+			}
 			firstLine[name] = line
 			missing = append(missing, f.checkWords(block.Body, inside))
 		}
