@@ -19,6 +19,22 @@ const horizon = 10 * time.Minute
 // matter depends on the prices: see Member.AgreementLimit.
 var signingSettings = []string{signersSetting, quorumSetting, "GP_PAIRS", "GP_FETCHPRICEINTERVAL", "GP_CLOCKSKEW"}
 
+// doubt is a reason why a member may not take part in the coming rounds. outlook.describe puts it into words.
+type doubt int
+
+const (
+	noDoubt doubt = iota
+	runningTwice
+	clockIsWrong
+	noRecentHeartbeat
+	justDisconnected
+	justReconnected
+	failedOwnCheck // it reports that one of its own checks keeps it from signing
+	differentRoster
+	differentSettings
+	peersRunningTwice
+)
+
 // outlook is the evidence about the coming rounds.
 type outlook struct {
 	*Members
@@ -34,8 +50,8 @@ func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
 	o := outlook{Members: m, found: found, rosters: rosters, soon: soon, ownRoster: m.ownView(soon, m.policy.At(soon))}
 	for i := range n.Members {
 		member := &n.Members[i]
-		member.Doubt = o.doubtAboutMember(n, i)
-		if h := m.heard[member.Address]; h != nil && member.Alive && o.setupDifference(member.Address, h) != "" {
+		member.Doubt = o.describe(o.doubtAboutMember(n, i), member.Address)
+		if h := m.heard[member.Address]; h != nil && member.Alive && o.doubtAboutSetup(member.Address, h) != noDoubt {
 			n.Mismatched++
 		}
 	}
@@ -44,60 +60,63 @@ func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
 	}
 }
 
-const justDisconnected = "has just disconnected"
-
 // JustDisconnected reports whether the member's Doubt is that a connection to it has just closed. The member may still
 // be Online, until its last status heartbeat expires.
-func (m *Member) JustDisconnected() bool { return m.Doubt == justDisconnected }
+func (m *Member) JustDisconnected() bool { return m.Doubt == justDisconnectedText }
+
+const justDisconnectedText = "has just disconnected"
 
 // doubtAboutMember is doubtAbout for the current member i, whose connections are evidence too.
-func (o *outlook) doubtAboutMember(n *Network, i int) string {
+func (o *outlook) doubtAboutMember(n *Network, i int) doubt {
 	member := &n.Members[i]
 	if member.Address != o.self && !member.Connected && hasLostPeer(n, i) {
 		return justDisconnected
 	}
-	if doubt := o.doubtAbout(member.Address, n.Time.Time); doubt != "" {
-		return doubt
+	if d := o.doubtAbout(member.Address, n.Time.Time); d != noDoubt {
+		return d
 	}
 	if o.dependsOnDuplicate(n, member) {
-		return "depends on a peer that is running twice"
+		return peersRunningTwice
 	}
-	return ""
+	return noDoubt
 }
 
-// doubtAbout returns the first piece of evidence that is missing for a current or future member, or "". The member
-// must be running exactly once, find itself able to sign, and have the same clock, roster and settings as this node.
-func (o *outlook) doubtAbout(a signing.Address, now time.Time) string {
+// doubtAbout returns the first doubt that applies to a current or future member. The member must be running exactly
+// once, find itself able to sign, and have the same clock, roster and settings as this node.
+func (o *outlook) doubtAbout(a signing.Address, now time.Time) doubt {
 	h := o.lastHeartbeat(a)
 	switch {
 	case o.found.has(DuplicateKey, a):
-		return "is running twice"
+		return runningTwice
 	case o.found.has(WrongClock, a):
-		return "has a wrong clock"
+		return clockIsWrong
 	case h == nil || !o.alive(now, h):
-		return "has sent no recent status heartbeat"
+		return noRecentHeartbeat
 	case h.disconnected && !h.connectedSince.IsZero():
-		return "has only just reconnected"
+		return justReconnected
 	case h.disconnected:
 		return justDisconnected
 	case h.Status.GetBlockedBy() != "":
-		return "hasn't passed its " + printable(h.Status.GetBlockedBy()) + " check"
+		return failedOwnCheck
 	}
-	return o.setupDifference(a, h)
+	return o.doubtAboutSetup(a, h)
 }
 
-// setupDifference describes a roster or setting that may keep a member from signing with this node, or returns "".
-func (o *outlook) setupDifference(a signing.Address, h *heartbeat) string {
-	if !o.sharesRoster(a, h) {
-		return "has a different roster"
+// doubtAboutSetup looks for a roster or setting that may keep a member from signing with this node.
+func (o *outlook) doubtAboutSetup(a signing.Address, h *heartbeat) doubt {
+	switch {
+	case !o.sharesRoster(a, h):
+		return differentRoster
+	case len(o.differingSigningSettings(h)) > 0:
+		return differentSettings
 	}
-	differing := slices.DeleteFunc(o.differingSettings(h), func(name string) bool {
+	return noDoubt
+}
+
+func (o *outlook) differingSigningSettings(h *heartbeat) []string {
+	return slices.DeleteFunc(o.differingSettings(h), func(name string) bool {
 		return !slices.Contains(signingSettings, name)
 	})
-	if len(differing) > 0 {
-		return "has a different " + strings.Join(differing, " and ")
-	}
-	return ""
 }
 
 // sharesRoster reports whether a member counts the same signatures as this node, both now and at the horizon.
@@ -131,11 +150,37 @@ func (o *outlook) dependsOnDuplicate(n *Network, member *Member) bool {
 func (o *outlook) costOf(change *Change, n *Network) int {
 	dependable := func(addresses []signing.Address) (count int) {
 		for _, a := range addresses {
-			if o.doubtAbout(a, n.Time.Time) == "" {
+			if o.doubtAbout(a, n.Time.Time) == noDoubt {
 				count++
 			}
 		}
 		return count
 	}
 	return max(0, change.Quorum-n.Roster.Quorum+dependable(change.Leaving)-dependable(change.Joining))
+}
+
+// describe returns the words that follow a member's name, as in "is running twice". They are empty for noDoubt.
+func (o *outlook) describe(d doubt, a signing.Address) string {
+	switch d {
+	case runningTwice:
+		return "is running twice"
+	case clockIsWrong:
+		return "has a wrong clock"
+	case noRecentHeartbeat:
+		return "has sent no recent status heartbeat"
+	case justDisconnected:
+		return justDisconnectedText
+	case justReconnected:
+		return "has only just reconnected"
+	case failedOwnCheck:
+		return "hasn't passed its " + printable(o.lastHeartbeat(a).Status.GetBlockedBy()) + " check"
+	case differentRoster:
+		return "has a different roster"
+	case differentSettings:
+		return "has a different " + strings.Join(o.differingSigningSettings(o.lastHeartbeat(a)), " and ")
+	case peersRunningTwice:
+		return "depends on a peer that is running twice"
+	default:
+		return ""
+	}
 }
