@@ -55,7 +55,8 @@ func DialCaller(ctx context.Context, url string) (bind.ContractCaller, error) {
 		return nil, err
 	}
 	if err := providers.Connect(ctx, nil); err != nil {
-		return nil, fmt.Errorf("%w: %s", err, providers.Faults())
+		faults, _ := providers.Faults()
+		return nil, fmt.Errorf("%w: %s", err, faults)
 	}
 	return evmrpc.New(providers), nil
 }

@@ -88,9 +88,9 @@ func (r *Relay) previousChain() (chainID *big.Int) {
 	return chainID
 }
 
-func (r *Relay) providerFaults() string {
+func (r *Relay) providerFaults() (description string, found bool) {
 	if r.chain.providers == nil {
-		return ""
+		return "", false
 	}
 	return r.chain.providers.Faults()
 }
@@ -98,8 +98,8 @@ func (r *Relay) providerFaults() string {
 // withProviderFaults adds the faulty providers to the chain check. A faulty spare counts too, so that it can be fixed
 // before it is needed.
 func (r *Relay) withProviderFaults(check health.Check) health.Check {
-	faults := r.providerFaults()
-	if faults == "" {
+	faults, found := r.providerFaults()
+	if !found {
 		return check
 	}
 	check.Detail += "; " + faults
@@ -112,14 +112,13 @@ func (r *Relay) withProviderFaults(check health.Check) health.Check {
 
 // reportProviders logs faulty providers, subject to throttling, and their recovery.
 func (r *Relay) reportProviders() {
-	logged := &r.reported
-	switch faults := r.providerFaults(); {
-	case faults != "" && logged.providerWarnings.Allow(faults, time.Now()):
-		r.Log.Warn("an RPC provider is not working", "reason", faults, "remedy", providersRemedy)
-		logged.providerFault = true
-	case faults == "" && logged.providerFault:
+	warning := &r.reported.providers
+	if faults, found := r.providerFaults(); found {
+		if warning.raise(faults) {
+			r.Log.Warn("an RPC provider is not working", "reason", faults, "remedy", providersRemedy)
+		}
+	} else if warning.active {
 		r.Log.Info("all RPC providers are working")
-		logged.providerFault = false
-		logged.providerWarnings.Recovered()
+		warning.resolve()
 	}
 }

@@ -22,8 +22,9 @@ const maxExtraPause = 15 * time.Minute
 // assessment describes whether the contract is up to date. That depends on the contract's prices, the cached
 // prices and the clock, not on whether this relay's last push succeeded.
 type assessment struct {
-	problem string // what is out of date and why; empty if the contract is up to date
-	err     error  // from the last read or push, even if the contract is up to date
+	upToDate bool   // false also if the relay can't tell
+	problem  string // unless upToDate, what is wrong and why
+	err      error  // from the last read or push, even if the contract is up to date
 }
 
 func (r *Relay) assessContract() assessment {
@@ -40,7 +41,8 @@ func (r *Relay) assessContract() assessment {
 		unread := toSeconds(s.unreadFor(now))
 		v.problem = fmt.Sprintf("the contract has been unreadable for %s: %s", unread, s.whyUnread())
 	default:
-		v.problem = r.findProblem(&s, now)
+		outdated := r.outdatedPairs(&s, now)
+		v.upToDate, v.problem = len(outdated) == 0, r.summarize(outdated, "are out of date")
 	}
 	return v
 }
@@ -62,9 +64,8 @@ func (s *status) whyUnread() string {
 	return "the RPC is not responding"
 }
 
-// findProblem describes the first pair that is out of date, and counts the others. It returns "" if all pairs
-// are up to date.
-func (r *Relay) findProblem(s *status, now time.Time) string {
+// outdatedPairs returns a description of each pair that is out of date.
+func (r *Relay) outdatedPairs(s *status, now time.Time) []string {
 	var found []string
 	for i, pair := range r.Pairs {
 		prices, everValid := r.cache.Of(pair)
@@ -76,7 +77,7 @@ func (r *Relay) findProblem(s *status, now time.Time) string {
 		why := r.explain(s, pair, s.seen[i], prices, now)
 		found = append(found, describe(pair, s.seen[i], prices, s.clock(now))+": "+why)
 	}
-	return r.summarize(found, "are out of date")
+	return found
 }
 
 func (r *Relay) isUpToDate(s *status, i int, now time.Time) bool {

@@ -10,7 +10,8 @@
 //   - One follower per node verifies and caches prices (follow.go, internal/cache).
 //   - The poll loop reads the chain (poll.go) and pushes the prices that are due (due.go, turns.go, push.go).
 //   - The reporter compares the contract with the cached prices (readiness.go) and logs the result
-//     (report.go). It never waits for the chain, so it keeps logging while the RPC hangs.
+//     (report.go). It never waits for the chain, so it keeps logging while the RPC hangs. The health checks
+//     (checks.go) and metrics (metrics.go) show the same comparison.
 //   - The halt watcher asks the nodes whether an overdue pair is halted (halts.go) or quiet (silence.go).
 //   - The roster watchers reload the roster file, if there is one, and compare it with the nodes' (roster.go).
 //   - The signer watcher tests a remote key while it is failing (signer.go).
@@ -108,7 +109,7 @@ func newRelay(o Options, chain *sharedChain) *Relay {
 		wake:      make(chan struct{}, 1),
 		absent:    map[signing.Address]uint64{},
 		rulesLock: semaphore.NewWeighted(1),
-		reported:  reported{providerWarnings: newThrottle(), warnings: newThrottle(), silences: newThrottle()},
+		reported:  newReported(),
 	}
 	r.status.deliveryTime = r.deliveryTime()
 	r.cache = cache.New(o.Pairs, r.status.deliveryTime)
@@ -220,7 +221,7 @@ func (r *Relay) retryDelay(err error, failures int) time.Duration {
 	if errors.Is(err, sender.ErrFeeTooLow) {
 		return busyInterval
 	}
-	if r.assessContract().problem == "" {
+	if r.assessContract().upToDate {
 		return min(backoff(failures), 2*busyInterval)
 	}
 	return backoff(failures)

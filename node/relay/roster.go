@@ -82,21 +82,23 @@ func (r *Relay) compareRosters(ctx context.Context, nodes []*api.Client) {
 	}
 }
 
-// rosterChecks returns the "roster" and "contract" checks. It returns nil if there is no roster, or if the
-// contract has not been read yet.
+// rosterChecks returns the "roster" and "contract" checks, or nil if there is nothing to compare.
 func (r *Relay) rosterChecks() []health.Check {
 	s := r.snapshot()
-	if s.roster == nil || len(s.settings.Terms) == 0 {
+	if !s.canCompareWithRoster() {
 		return nil
 	}
-	round := r.cache.RoundLength(s.settings.MaxAge) // maxAge should exceed one round
-	return []health.Check{s.rosterCheck, s.checkContract(round, time.Now())}
+	return []health.Check{s.rosterCheck, r.checkContract(&s)}
 }
+
+// canCompareWithRoster reports whether the relay has a roster, and has read the contract's signers.
+func (s *status) canCompareWithRoster() bool { return s.roster != nil && len(s.settings.Terms) > 0 }
 
 // checkContract warns if the contract differs from the roster. It advises a change only if the roster is known to be
 // current, because a call from an outdated roster could restore a stolen key.
-func (s *status) checkContract(round time.Duration, now time.Time) health.Check {
-	own := s.roster.Current()
+func (r *Relay) checkContract(s *status) health.Check {
+	own, now := s.roster.Current(), time.Now()
+	round := r.cache.RoundLength(s.settings.MaxAge) // maxAge should exceed one round
 	check := s.compareContract(own, round, now)
 	if doubt := s.rosterDoubt(own, now); doubt != "" && check.State != health.OK {
 		check.Meaning = "Either the contract or this relay's roster is outdated."

@@ -130,15 +130,13 @@ func isConfirmed(responses []*api.Pairs, pair price.Pair, round time.Time) bool 
 
 // reportSilence logs that pairs are silent, subject to throttling, and when none is any longer.
 func (r *Relay) reportSilence() {
-	logged := &r.reported
-	silent := health.Named(r.pairsWhere(r.isSilent), ", ")
-	switch {
-	case silent != "" && logged.silences.Allow(silent, time.Now()):
-		r.Log.Warn("nodes have stopped sending prices", "pairs", silent, "remedy", silenceRemedy)
-		logged.silent = true
-	case silent == "" && logged.silent:
+	warning := &r.reported.silence
+	if silent := r.pairsWhere(r.isSilent); len(silent) > 0 {
+		if names := health.Named(silent, ", "); warning.raise(names) {
+			r.Log.Warn("nodes have stopped sending prices", "pairs", names, "remedy", silenceRemedy)
+		}
+	} else if warning.active {
 		r.Log.Info("nodes are no longer silent")
-		logged.silent = false
-		logged.silences.Recovered()
+		warning.resolve()
 	}
 }

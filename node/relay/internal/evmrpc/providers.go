@@ -167,8 +167,8 @@ func (p *Providers) Watch(ctx context.Context) {
 	}
 }
 
-// Faults names the provider in use and describes the faulty ones, without secrets. It returns "" if none is faulty.
-func (p *Providers) Faults() string {
+// Faults names the provider in use and describes the faulty ones, without secrets.
+func (p *Providers) Faults() (description string, found bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var parts []string
@@ -180,7 +180,7 @@ func (p *Providers) Faults() string {
 	if best := p.best(); best != nil && len(parts) > 0 {
 		parts = slices.Insert(parts, 0, "using "+best.name)
 	}
-	return strings.Join(parts, "; ")
+	return strings.Join(parts, "; "), len(parts) > 0
 }
 
 func (p *Provider) fault() error { return cmp.Or(p.probeErr, p.failure) }

@@ -1,0 +1,105 @@
+package relay
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/node/health"
+)
+
+// Checks implements api.Checker.
+func (r *Relay) Checks() []health.Check {
+	checks := slices.Concat([]health.Check{r.checkNodes(), r.checkChain()}, r.rosterChecks(), r.signerChecks())
+	return append(checks, r.checkBudget())
+}
+
+// Ready implements api.Checker. It returns the failing checks. There are none while at least one node is
+// streaming and every pair's on-chain price is within the heartbeat interval and that pair's
+// threshold, allowing for the delivery time.
+func (r *Relay) Ready() []health.Check {
+	checks := []health.Check{r.checkNodes(), r.checkChain()}
+	return slices.DeleteFunc(checks, func(c health.Check) bool { return c.State != health.Failing })
+}
+
+// Page implements api.Checker.
+func (r *Relay) Page() http.Handler { return http.RedirectHandler("/v1/checks", http.StatusFound) }
+
+func (r *Relay) checkNodes() health.Check {
+	check := health.Check{Name: "nodes", State: health.OK}
+	switch streams := r.streams.Load(); streams {
+	case 0:
+		check.State = health.Failing
+		check.Detail = "not receiving prices from any node"
+		if err := r.snapshot().nodeErr; err != nil {
+			check.Detail += ": " + err.Error()
+		}
+		check.Remedy = "Check the nodes in GP_RELAYNODES. The relay's log has each node's error."
+	case 1:
+		check.Detail = "receiving prices from 1 node"
+	default:
+		check.Detail = fmt.Sprintf("receiving prices from %d nodes", streams)
+	}
+	return check
+}
+
+// checkChain reports whether the contract is up to date. The most serious finding decides the check's state, and the
+// others are appended to its detail.
+func (r *Relay) checkChain() health.Check {
+	check := health.Check{Name: "chain", State: health.OK, Detail: "the contract is up to date"}
+	contract, rejections, missed := r.assessContract(), r.rejections(), r.pairsWhere(r.isMissed)
+	if len(rejections) > 0 { // the contract was only compared with the valid prices
+		check.Detail = "the contract may be out of date"
+	}
+	if halted := r.haltedPairs(); len(halted) > 0 {
+		check.Detail += " (halted: " + health.Named(halted, ", ") + ")"
+	}
+	switch {
+	case !contract.upToDate:
+		check.State, check.Detail = health.Failing, contract.problem
+		check.Meaning = "Consumers of the contract may get a stale or inaccurate price, or none at all."
+	case contract.err != nil:
+		check.State, check.Meaning = health.Warning, "If this persists, the contract depends on other relays for updates."
+		check.Detail += "; this relay's last attempt failed: " + contract.err.Error()
+	case len(rejections) > 0:
+		check.State, check.Meaning = health.Warning, "This relay can't push the rejected prices, so updates may be late."
+	case len(missed) > 0:
+		check.State, check.Detail = health.Warning, "the nodes have stopped sending "+health.Named(missed, ", ")
+		check.Meaning = "The contract's price no longer follows the market."
+		check.Remedy = silenceRemedy
+	}
+	if pair := r.snapshot().unpushed; pair != "" {
+		check.Detail += fmt.Sprintf("; the nodes also sign %s, which this relay doesn't push", pair)
+		check.Remedy = unpushedRemedy
+		if check.State == health.OK {
+			check.State, check.Meaning = health.Warning, "Consumers of that pair may get a stale price, or none at all."
+		}
+	}
+	if len(rejections) > 0 {
+		check.Detail += "; " + r.summarize(rejections, "have rejected prices")
+		check.Remedy = "Run `gossip-price contract check` with the network's current roster, and give the relay " +
+			"that roster if it has one. If both are current, check the nodes in GP_RELAYNODES."
+	}
+	return r.withProviderFaults(check)
+}
+
+// rejections returns one reason for each pair whose prices from the nodes are failing verification.
+func (r *Relay) rejections() []string {
+	var found []string
+	for _, pair := range r.Pairs {
+		if err := r.cache.Rejections(pair, time.Now()); err != nil {
+			found = append(found, err.Error())
+		}
+	}
+	return found
+}
+
+// summarize shortens a list of problems, one per affected pair, to their count and the first of them.
+func (r *Relay) summarize(problems []string, what string) string {
+	if len(problems) > 1 {
+		return fmt.Sprintf("%d of %d pairs %s; for example, %s", len(problems), len(r.Pairs), what, problems[0])
+	}
+	return strings.Join(problems, "")
+}

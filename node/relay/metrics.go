@@ -1,0 +1,76 @@
+package relay
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// gauges holds the metrics that each poll updates.
+type gauges struct {
+	rounds  *prometheus.GaugeVec
+	balance prometheus.Gauge
+}
+
+func (r *Relay) registerGauges() gauges {
+	with := promauto.With(r.Metrics)
+	with.NewGauge(prometheus.GaugeOpts{
+		Name: "gossip_price_relay_heartbeat_seconds",
+		Help: "Interval after which a price is pushed even if it has not moved (GP_RELAYHEARTBEAT).",
+	}).Set(r.Heartbeat.Seconds())
+	with.NewGauge(prometheus.GaugeOpts{
+		Name: "gossip_price_relay_max_spend",
+		Help: "The most that the relay may pay per day, in the chain's native token (GP_RELAYMAXSPEND).",
+	}).Set(r.dailyLimit())
+	with.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "gossip_price_relay_spent",
+		Help: "Fees that the relay has paid today (UTC), in the chain's native token.",
+	}, func() float64 { return r.snapshot().spent })
+	with.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "gossip_price_relay_ready",
+		Help: "1 if the relay is ready (a node is streaming prices and the contract is up to date), else 0.",
+	}, func() float64 { return oneIf(len(r.Ready()) == 0) })
+	g := gauges{
+		rounds: with.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "gossip_price_relay_round_seconds",
+			Help: "Unix time of the round of the pair's on-chain price, or 0 if there is none.",
+		}, []string{"pair"}),
+		balance: with.NewGauge(prometheus.GaugeOpts{
+			Name: "gossip_price_relay_balance",
+			Help: "Balance of the relay's account, in the chain's native token.",
+		}),
+	}
+	for i, pair := range r.Pairs {
+		g.setRound(pair, contracts.Stored{})
+		with.NewGaugeFunc(prometheus.GaugeOpts{
+			Name:        "gossip_price_relay_halted",
+			Help:        "1 if the pair's on-chain price is overdue because the nodes report a halt, else 0.",
+			ConstLabels: prometheus.Labels{"pair": string(pair)},
+		}, func() float64 { return oneIf(r.isHalted(new(r.snapshot()), i, time.Now())) })
+		with.NewGaugeFunc(prometheus.GaugeOpts{
+			Name:        "gossip_price_relay_nodes_silent",
+			Help:        "1 if the nodes have stopped sending the pair's prices, and report no halt or quiet market, else 0.",
+			ConstLabels: prometheus.Labels{"pair": string(pair)},
+		}, func() float64 { return oneIf(r.isSilent(pair)) })
+	}
+	return g
+}
+
+func (g *gauges) setRound(pair price.Pair, stored contracts.Stored) {
+	var round int64
+	if stored.Price != nil {
+		round = stored.Round.Unix()
+	}
+	g.rounds.WithLabelValues(string(pair)).Set(float64(round))
+}
+
+func oneIf(condition bool) float64 {
+	if condition {
+		return 1
+	}
+	return 0
+}
