@@ -78,10 +78,14 @@ func readAt[T any](ctx context.Context, c *sharedChain, block *big.Int, call fun
 	return retry(ctx, c, func(err error) bool { return isTransient(err) || !mustRecur(err) }, call)
 }
 
-var (
-	missingBlockText = regexp.MustCompile(`(?i)(header|block)( \S+)? not found|unknown block|beyond head`)
-	tooLargeText     = regexp.MustCompile(`(?i)out ?of ?gas|gas (limit|cap|required)|too (large|big)|size`)
-)
+var missingBlockText = regexp.MustCompile(`(?i)(header|block)( \S+)? not found|unknown block|beyond head`)
+
+// callTooLargeText matches the errors for a call that needs more gas or bytes than the server allows. A match ends the
+// retries of a read, so the pattern is narrow: a mistake would fail a poll that one more attempt might have saved.
+//
+// The sender's batchTooLargeText is wider, because it decides something else: whether to send fewer prices. It also
+// matches limits on a transaction's fee, such as "exceeds the configured cap", and a read pays no fee.
+var callTooLargeText = regexp.MustCompile(`(?i)out ?of ?gas|gas (limit|cap|required)|too (large|big)|size`)
 
 // isTransient reports whether err comes from a rate limit, or from a server that doesn't have the latest block yet.
 func isTransient(err error) bool {
@@ -92,7 +96,7 @@ func isTransient(err error) bool {
 func mustRecur(err error) bool {
 	err = contracts.PlainError(err, "")
 	_, reverted := errors.AsType[contracts.Refusal](err)
-	return reverted || tooLargeText.MatchString(err.Error())
+	return reverted || callTooLargeText.MatchString(err.Error())
 }
 
 // locked waits until the chain is free or ctx is canceled, then runs call.

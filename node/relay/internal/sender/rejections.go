@@ -88,9 +88,14 @@ var (
 	nonceUsed         = anyCase(`nonce (is )?too low|OldNonce`)
 	insufficientFunds = anyCase(`insufficient ?(funds|balance)|exceeds account balance`)
 	wrongChain        = anyCase(`chain ?id|invalid sender`)
-	tooLarge          = anyCase(`out ?of ?gas|gas ?(limit|cap|required)|(fee|configured) cap|` +
-		`oversized|too (large|big)|size`)
 )
+
+// batchTooLargeText matches the rejections that a transaction with fewer prices might avoid: too much gas, too many
+// bytes, or too high a total fee. The pattern is wide, because a mistake only leads to attempts with smaller batches.
+//
+// The relay's callTooLargeText decides whether to stop repeating a read. It is narrower, and leaves out the fee caps.
+var batchTooLargeText = anyCase(`out ?of ?gas|gas ?(limit|cap|required)|(fee|configured) cap|` +
+	`oversized|too (large|big)|size`)
 
 func anyCase(pattern string) *regexp.Regexp { return regexp.MustCompile(`(?i)` + pattern) }
 
@@ -116,7 +121,7 @@ func isUnderbid(err error) bool {
 	if matches(err, nonceInMempool) {
 		return true
 	}
-	exceedsCap := matches(err, tooLarge) && matches(err, aboveLimit)
+	exceedsCap := matches(err, batchTooLargeText) && matches(err, aboveLimit)
 	tooHigh := matches(err, insufficientFunds) || exceedsCap
 	return isRPCError(err) && matches(err, aboutFees) && !tooHigh
 }
@@ -139,10 +144,10 @@ func needsSmallerBatch(err error) bool {
 	if status, ok := errors.AsType[rpc.HTTPError](err); ok {
 		return status.StatusCode == http.StatusRequestEntityTooLarge
 	}
-	if isUnderbid(err) { // some clients mention fee caps here, which would match tooLarge
+	if isUnderbid(err) { // some clients mention fee caps here, which would match batchTooLargeText
 		return false
 	}
-	return matches(err, insufficientFunds) || matches(err, tooLarge)
+	return matches(err, insufficientFunds) || matches(err, batchTooLargeText)
 }
 
 // isUnknownRejection reports whether the RPC rejected a batch with an unrecognized message.
