@@ -12,20 +12,27 @@ import (
 // nodeSignTimeout is how long a node with the default rounds waits for a signature (remotekey.NodeTimeout).
 const nodeSignTimeout = 2 * time.Second
 
-// openNodeKey opens a remote key, and fails if it signs too slowly for a node. It times the second signature,
-// because the first also has to fetch credentials and connect.
+// openNodeKey opens a remote key, and fails if it signs too slowly for a node.
 func openNodeKey(ctx context.Context, location string) (signing.Key, error) {
 	key, err := node.OpenRemoteKey(ctx, location)
 	if err != nil {
 		return key, err
 	}
+	return key, checkSigningSpeed(key, location)
+}
+
+// checkSigningSpeed times one signature of an open key. The signature that opened the key would be a poor measure,
+// because it also had to fetch credentials and connect.
+//
+// The doctor command has its own check, remotekey.Examine, which is internal to package node.
+func checkSigningSpeed(key signing.Key, location string) error {
 	began := time.Now()
 	if _, err := key.Sign(signing.Digest(signing.StringWord("gossip-price signer test"))); err != nil {
-		return key, err
+		return err
 	}
 	if took := time.Since(began); took > nodeSignTimeout {
-		return key, fmt.Errorf("%s (%s) takes %s per signature, but a node waits only %s; use a faster signer",
+		return fmt.Errorf("%s (%s) takes %s per signature, but a node waits only %s; use a faster signer",
 			location, key.Address(), took.Round(time.Millisecond), nodeSignTimeout)
 	}
-	return key, nil
+	return nil
 }
