@@ -274,3 +274,12 @@ func (c *cursor) find(pair price.Pair) (position int, found bool) {
 	}
 	return position, found
 }
+
+// insert returns a pair's position, adding the pair if it is new.
+func (c *cursor) insert(pair price.Pair) (position int, isNew bool) {
+	position, known := c.find(pair)
+	if !known {
+		c.pairs = slices.Insert(c.pairs, position, pair)
+	}
+	return position, !known
+}
