@@ -14,12 +14,17 @@ import (
 	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
 )
 
-// With several RPC providers, evmrpc.Providers chooses among them. This file tells it what only the relay knows, and
-// reports its faults. With a single provider, r.chain.providers is nil.
+// GP_RELAYRPC may list several RPC providers. evmrpc.Providers chooses among them, but it sees only single calls. This
+// file tells it about the faults that only a whole poll reveals, and reports all faults in the log and the chain check.
+//
+// For example, provider A responds to every call, but the transactions that it accepts are never mined. The relay marks
+// A as failed, and the next poll uses B.
+//
+// With a single provider, r.chain.providers is nil, and this file does nothing.
 
 const (
-	// providerTimeout replaces callTimeout while a spare works. A push takes about six calls in a row, so a provider that
-	// is only just faster delays a price by less than a minute.
+	// providerTimeout is how long a call may take before the relay moves on to a spare. A push takes about six calls in
+	// a row, so even a provider that always responds just in time delays a price by less than a minute.
 	providerTimeout = 10 * time.Second
 	// unminedPatience is how long each provider gets to deliver, once transactions have stopped being mined.
 	unminedPatience = time.Minute
@@ -27,15 +32,19 @@ const (
 	providersRemedy = "Fix or replace that provider in GP_RELAYRPC. The relay returns to a provider once it works."
 )
 
-// openOnAnyProvider opens the contract through the first provider that lets it.
+// openOnAnyProvider opens the contract through the first provider on which that succeeds.
 func (r *Relay) openOnAnyProvider(ctx context.Context) error {
 	providers := r.chain.providers
 	if err := providers.Connect(ctx, r.previousChain()); err != nil {
 		return err
 	}
-	for { // each pass leaves one provider fewer without a fault
+	for { // this ends, because each pass marks another provider as failed
 		used := providers.InUse()
-		if err := r.openContract(ctx); err == nil || !providers.Fail(used, err) {
+		err := r.openContract(ctx)
+		if err == nil {
+			return nil
+		}
+		if hasSpare := providers.MarkFailed(used, err); !hasSpare {
 			return err
 		}
 	}
@@ -48,31 +57,37 @@ func (r *Relay) providerInUse() *evmrpc.Provider {
 	return r.chain.providers.InUse()
 }
 
-// judgeProvider passes on what a poll has shown about the provider that it began with. It reports whether the next poll
-// will use a spare, and so need not back off.
+// judgeProvider marks the provider that a poll began with as failed, if the outcome may be that provider's fault.
+// It reports whether the next poll will use a spare, and so need not back off.
 func (r *Relay) judgeProvider(used *evmrpc.Provider, pollErr error, took time.Duration) (movedOn bool) {
 	providers, s := r.chain.providers, r.snapshot()
+	if providers == nil {
+		return false
+	}
+	timedOut := pollErr != nil && took >= pollTimeout
 	switch {
-	case providers == nil:
-	case s.readErr != nil, pollErr != nil && took >= pollTimeout, isUnexpectedRejection(pollErr):
-		return providers.Fail(used, pollErr)
+	case s.readErr != nil, timedOut, isUnexpectedRejection(pollErr):
+		return providers.MarkFailed(used, pollErr)
 	case s.unminedErr != nil && time.Since(r.blamedUnmined) > unminedPatience:
-		r.blamedUnmined = time.Now()
-		return providers.Fail(used, errors.New("the transactions that it accepted were not mined"))
+		r.blamedUnmined = time.Now() // the error outlasts the switch, and must not count against the spare at once
+		return providers.MarkFailed(used, errors.New("the transactions that it accepted were not mined"))
 	case s.blockAge() > evmrpc.StalledAfter:
-		providers.Doubt()
+		providers.ProbeSoon() // only the other providers can show whether this one lags or the chain has stalled
 	}
 	return false
 }
 
-// isUnexpectedRejection reports whether a provider refused a push for a reason that another provider may not share.
+// isUnexpectedRejection reports whether a provider rejected a push for a reason that another provider may not share.
+// Every provider would report a revert, a fee that is too low, or a problem with the account's balance or nonce.
 func isUnexpectedRejection(err error) bool {
 	_, byProvider := errors.AsType[evmrpc.ProviderError](err)
 	_, byContract := errors.AsType[contracts.Refusal](err)
 	return byProvider && !byContract && !errors.Is(err, sender.ErrFeeTooLow) && !sender.IsAboutAccount(err)
 }
 
-// previousChain returns the chain on which the relay last sent a transaction, going by its spending files, or nil.
+// previousChain returns the chain on which the relay last sent a transaction, or nil. The relay keeps a spending file
+// for each chain, with the chain's ID in its name. If the first provider is down at startup, that ID keeps the relay
+// from following a misconfigured spare to another chain.
 func (r *Relay) previousChain() (chainID *big.Int) {
 	files, _ := os.ReadDir(r.DataDir)
 	var latest time.Time

@@ -11,6 +11,19 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
+// This file notices when the nodes stop sending a pair's prices. The contract can look up to date for a long time after
+// that, because the relay has no newer price to compare it with. A gap may also be harmless: the market may be halted,
+// or so quiet that the nodes have no price due. A pair goes through up to three stages:
+//
+//   - It is *late* once its newest price is older than the usual gap. The relay starts to query the nodes about it.
+//   - It is *missed* 20 seconds later, unless the nodes have recently reported a halt. The chain check warns.
+//   - It is *silent* if it is missed, and the nodes don't confirm that its newest price is still current. The relay
+//     logs a warning, and sets the metric behind the RelayNodesSilent alert.
+//
+// For example, the contract's maxAge is 11 minutes, and the newest ETH-USD price is from 12:00:00. The pair is late
+// after 12:11:00, and missed after 12:11:20. If two nodes respond, and one of them still has the 12:00:00 price and
+// doesn't call it stale, the pair is only missed. If both call it stale, or have a newer one, the pair is silent.
+
 // confirmationLifetime is how long the confirmation of an old price counts while no node responds, as in a restart.
 const confirmationLifetime = time.Minute
 
@@ -21,21 +34,25 @@ const silenceRemedy = "Run `gossip-price status` on each node in GP_RELAYNODES. 
 type latePair struct {
 	round       time.Time // of that price
 	confirmedAt time.Time // when the nodes last confirmed that no newer price is due
-	unexplained bool      // they no longer do
+	isConfirmed bool      // that confirmation still counted at the last query
 }
 
-// isMissed reports whether the relay has waited too long for a pair's next price, and knows of no halt. The contract's
-// price may still be within GP_RELAYHEARTBEAT, but it no longer follows the market. The chain check warns about it.
+// isMissed reports whether the relay has waited too long for a pair's next price, and for just as long has heard of no
+// halt. A pair that has never had a price isn't missed, because the readiness check reports that.
 func (r *Relay) isMissed(pair price.Pair) bool {
 	s, round := r.snapshot(), r.newestRound(pair)
-	limit := r.usualSilence(&s) + 2*haltInterval // gives a new halt time to reach the relay
+	limit := r.usualGap(&s) + 2*haltInterval // gives a new halt time to reach the relay
 	return !round.IsZero() && time.Since(round) > limit && time.Since(s.haltedAt[pair]) > limit
 }
 
-// isSilent reports whether a pair is missed, and the nodes don't confirm that it is only quiet. That raises an alert.
+// isSilent reports whether a pair is missed, and the nodes don't confirm that it is only quiet.
 func (r *Relay) isSilent(pair price.Pair) bool {
 	late := r.snapshot().late[pair]
-	return r.isMissed(pair) && late.unexplained && late.round.Equal(r.newestRound(pair))
+	if !r.isMissed(pair) {
+		return false
+	}
+	wasQueried := late.round.Equal(r.newestRound(pair)) // a result for an older price says nothing about this one
+	return wasQueried && !late.isConfirmed
 }
 
 // pairsWhere returns the relay's pairs that meet a condition.
@@ -52,8 +69,8 @@ func (r *Relay) newestRound(pair price.Pair) time.Time {
 	return prices[len(prices)-1].RoundTime.Time
 }
 
-// usualSilence returns the longest expected gap between two prices. That is maxAge, unless the rounds are longer.
-func (r *Relay) usualSilence(s *status) time.Duration {
+// usualGap returns the longest expected gap between two prices. That is maxAge, unless the rounds are longer.
+func (r *Relay) usualGap(s *status) time.Duration {
 	if round := r.cache.RoundLength(r.Heartbeat); round < r.Heartbeat {
 		return max(s.settings.MaxAge, round+time.Minute)
 	}
@@ -62,7 +79,7 @@ func (r *Relay) usualSilence(s *status) time.Duration {
 
 // lateRounds returns the newest round of each pair for which that is older than usual.
 func (r *Relay) lateRounds(s *status) map[price.Pair]time.Time {
-	rounds, usual := map[price.Pair]time.Time{}, r.usualSilence(s)
+	rounds, usual := map[price.Pair]time.Time{}, r.usualGap(s)
 	for _, pair := range r.Pairs {
 		if round := r.newestRound(pair); !round.IsZero() && time.Since(round) > usual {
 			rounds[pair] = round
@@ -71,13 +88,13 @@ func (r *Relay) lateRounds(s *status) map[price.Pair]time.Time {
 	return rounds
 }
 
-// queryLatePairs records whether the nodes can explain each late pair. The relay can't tell by itself, because it
-// doesn't know the nodes' GP_HEARTBEAT, which may exceed maxAge.
+// queryLatePairs records whether the nodes confirm each late pair's price. The relay can't tell by itself, because
+// it doesn't know the nodes' GP_HEARTBEAT, which may exceed maxAge.
 func (r *Relay) queryLatePairs(ctx context.Context, nodes []*api.Client) {
 	s := r.snapshot()
 	rounds := r.lateRounds(&s)
 	for pair := range rounds {
-		if time.Since(s.haltedAt[pair]) < haltInterval { // already explained
+		if time.Since(s.haltedAt[pair]) < haltInterval { // a halt explains the gap
 			delete(rounds, pair)
 		}
 	}
@@ -87,13 +104,15 @@ func (r *Relay) queryLatePairs(ctx context.Context, nodes []*api.Client) {
 	}
 	late := map[price.Pair]latePair{}
 	for pair, round := range rounds {
-		var confirmedAt time.Time
-		if len(responses) == 0 {
-			confirmedAt = s.late[pair].confirmedAt
-		} else if isConfirmed(responses, pair, round) {
-			confirmedAt = time.Now()
+		result := latePair{round: round}
+		switch {
+		case len(responses) == 0: // the nodes may be restarting, so their last confirmation stands until it expires
+			result.confirmedAt = s.late[pair].confirmedAt
+			result.isConfirmed = time.Since(result.confirmedAt) <= confirmationLifetime
+		case nodesConfirm(responses, pair, round):
+			result.confirmedAt, result.isConfirmed = time.Now(), true
 		}
-		late[pair] = latePair{round, confirmedAt, time.Since(confirmedAt) > confirmationLifetime}
+		late[pair] = result
 	}
 	r.update(func(s *status) { s.late = late })
 }
@@ -113,11 +132,12 @@ func fetchPairs(ctx context.Context, nodes []*api.Client) []*api.Pairs {
 	return slices.DeleteFunc(responses, func(response *api.Pairs) bool { return response == nil })
 }
 
-// isConfirmed reports whether at least half of the responses have the given round as the pair's latest, and don't
+// nodesConfirm reports whether at least half of the responses have the given round as the pair's latest, and don't
 // expect a newer one yet.
-func isConfirmed(responses []*api.Pairs, pair price.Pair, round time.Time) bool {
+func nodesConfirm(responses []*api.Pairs, pair price.Pair, round time.Time) bool {
 	confirms := func(p api.Pair) bool {
-		return p.Pair == pair && p.RoundTime.Equal(round) && (p.Halted || p.Stale != nil && !*p.Stale)
+		isFresh := p.Stale != nil && !*p.Stale // a node that doesn't say confirms nothing
+		return p.Pair == pair && p.RoundTime.Equal(round) && (p.Halted || isFresh)
 	}
 	votes := 0
 	for _, response := range responses {
@@ -128,7 +148,7 @@ func isConfirmed(responses []*api.Pairs, pair price.Pair, round time.Time) bool 
 	return 2*votes >= len(responses)
 }
 
-// reportSilence logs that pairs are silent, subject to throttling, and when none is any longer.
+// reportSilence logs that pairs are silent, subject to throttling, and their recovery.
 func (r *Relay) reportSilence() {
 	warning := &r.reported.silence
 	if silent := r.pairsWhere(r.isSilent); len(silent) > 0 {

@@ -11,43 +11,34 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ethereum/go-ethereum/core/types"
-
 	"github.com/gossip-price/gossip-price/deploy/contracts"
-	"github.com/gossip-price/gossip-price/global"
-)
-
-// StalledAfter is the age of a latest block that suggests a stalled chain or a lagging provider.
-const StalledAfter = 15 * time.Second
-
-const (
-	// restTime is how long a provider is avoided after it has failed, for each of the others, so that all get a turn.
-	restTime = time.Minute
-	// probeInterval is the usual time between probes, and minProbeInterval the shortest.
-	probeInterval    = time.Minute
-	minProbeInterval = 10 * time.Second
 )
 
 var errNoProvider = errors.New("no RPC provider is usable")
 
-// Providers is a Connection that sends each call to the first provider of a list that works.
+// Providers is a Connection that sends each call to the first provider of a list that has no fault.
 //
-// A provider can be faulty in two ways. It has *failed* if it let a call down, and hasn't rested since. Or it did not
-// pass the last *probe*, which asks every provider for its chain ID and latest block. A probe thus finds a provider
-// that is down, lags behind the others or serves another chain, even while that provider isn't in use.
+// There are two kinds of fault:
 //
-// For example, A returns 429 at 12:00:00. That call and the following ones go to B. At 12:01:10, A passes a probe and
-// has rested for a minute, so the calls go to A again.
+//   - A provider has *failed* if a call met an outage there, or if the caller has blamed it with MarkFailed. The first
+//     probe after a cooldown clears that. The cooldown is a minute for each other provider, so that all get a turn.
+//   - A provider *did not pass the last probe*. A probe requests every provider's chain ID and latest block (probe.go).
+//     It thus finds one that is down, lags behind the others or serves another chain, even while that one isn't in use.
+//
+// For example, there are two providers, and A returns 429 at 12:00:00. That call and the following ones go to B. A
+// passes a probe at 12:00:10, but is still cooling down. It passes another at 12:01:10, so the calls go to A again.
+//
+// If every provider has a fault, they take turns. A provider that serves another chain is never used.
 //
 // Call Connect first. All methods are safe for concurrent use.
 type Providers struct {
-	all     []*Provider
-	timeout time.Duration // for a call, and for a probe
-	doubted chan struct{} // capacity 1; asks for an early probe
+	all        []*Provider
+	timeout    time.Duration // for a call, and for a probe
+	earlyProbe chan struct{} // capacity 1; asks for an early probe
 
-	mu        sync.Mutex // also guards each provider's state
-	chainID   *big.Int   // nil until Connect has chosen it
-	isGuessed bool       // chainID comes from a spare, because the first provider has yet to answer
+	mu            sync.Mutex // also guards each provider's state
+	chainID       *big.Int   // nil until Connect has chosen it
+	isProvisional bool       // chainID comes from a spare, because the first provider has yet to respond
 }
 
 // Provider is one of the Providers.
@@ -65,31 +56,12 @@ type Provider struct {
 // NewProviders returns the providers at urls, in order of preference. Each URL has one of the connections. A
 // provider that takes longer than the timeout has failed.
 func NewProviders(urls []string, connections []Connection, timeout time.Duration) *Providers {
-	p := &Providers{timeout: timeout, doubted: make(chan struct{}, 1)}
+	p := &Providers{timeout: timeout, earlyProbe: make(chan struct{}, 1)}
 	for i, url := range urls {
 		name := fmt.Sprintf("provider %d (%s)", i+1, domainOf(url))
 		p.all = append(p.all, &Provider{url: url, name: name, connection: connections[i]})
 	}
 	return p
-}
-
-// Connect probes the providers, and chooses the chain that they must serve from now on. That is the first provider's.
-// If the first doesn't answer, it is the previous chain. Without one (nil), that of the next provider counts until the
-// first answers. It fails if no provider serves that chain. Faults has the reasons.
-func (p *Providers) Connect(ctx context.Context, previous *big.Int) error {
-	answers := p.probe(ctx)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.chainID = cmp.Or(answers[0].chainID, previous)
-	p.isGuessed = p.chainID == nil
-	for _, a := range answers {
-		p.chainID = cmp.Or(p.chainID, a.chainID)
-	}
-	p.record(answers)
-	if p.best() == nil {
-		return errNoProvider
-	}
-	return nil
 }
 
 // CallContext implements Connection. After an outage, it repeats the call on a provider without a fault, if there is
@@ -109,13 +81,14 @@ func (p *Providers) CallContext(ctx context.Context, result any, method string, 
 		if ctx.Err() != nil || !isOutage(err) {
 			return ProviderError{Cause: err}
 		}
-		if hasSpare := p.Fail(chosen, err); !hasSpare || attempt == len(p.all) {
+		if hasSpare := p.MarkFailed(chosen, err); !hasSpare || attempt == len(p.all) {
 			return ProviderError{Cause: err}
 		}
 	}
 }
 
-// timeoutFor returns the time limit for a call. It is doubled if there is no good provider to move on to.
+// timeoutFor returns the time limit for a call. It is doubled if every other provider has a fault, because a slow
+// response is then better than none.
 func (p *Providers) timeoutFor(chosen *Provider) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -132,39 +105,18 @@ func (p *Providers) InUse() *Provider {
 	return p.best()
 }
 
-// Fail records that a provider has failed, and reports whether another has no fault. It ignores nil. Callers use it for
-// the faults that a single call doesn't reveal.
-func (p *Providers) Fail(failed *Provider, cause error) (hasSpare bool) {
+// MarkFailed starts a provider's cooldown, and reports whether another provider has no fault. It ignores nil. Callers
+// use it for the faults that a single call doesn't reveal.
+func (p *Providers) MarkFailed(failed *Provider, cause error) (hasSpare bool) {
 	if failed == nil {
 		return false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	failed.failure, failed.failedAt = cause, time.Now()
-	p.Doubt()
+	p.ProbeSoon()
 	best := p.best()
 	return best != nil && best.fault() == nil
-}
-
-// Doubt asks Watch for an early probe.
-func (p *Providers) Doubt() { global.Notify(p.doubted) }
-
-// Watch keeps probing the providers until ctx is canceled.
-func (p *Providers) Watch(ctx context.Context) {
-	for global.Wait(ctx, minProbeInterval) {
-		select {
-		case <-ctx.Done():
-		case <-p.doubted:
-		case <-time.After(probeInterval - minProbeInterval):
-		}
-		answers := p.probe(ctx)
-		if ctx.Err() != nil {
-			return
-		}
-		p.mu.Lock()
-		p.record(answers)
-		p.mu.Unlock()
-	}
 }
 
 // Faults names the provider in use and describes the faulty ones, without secrets.
@@ -183,10 +135,11 @@ func (p *Providers) Faults() (description string, found bool) {
 	return strings.Join(parts, "; "), len(parts) > 0
 }
 
+// fault returns the reason to avoid the provider, or nil.
 func (p *Provider) fault() error { return cmp.Or(p.probeErr, p.failure) }
 
-// best returns the first provider without a fault. If all are faulty, those that passed the probe take turns, or
-// else all do. It returns nil if none is known to serve the chain. The caller must hold mu.
+// best returns the first provider without a fault. If all have one, it returns the one that failed longest ago, and
+// prefers those that passed the probe. It returns nil if none is known to serve the chain. The caller must hold mu.
 func (p *Providers) best() *Provider {
 	var onChain, passed []*Provider
 	for _, each := range p.all {
@@ -212,67 +165,4 @@ func (p *Providers) best() *Provider {
 
 func (p *Providers) isOurChain(id *big.Int) bool {
 	return id != nil && p.chainID != nil && id.Cmp(p.chainID) == 0
-}
-
-// answer is a provider's response to a probe. After an error, head is nil, and chainID may be.
-type answer struct {
-	chainID *big.Int
-	head    *types.Header
-	err     error
-}
-
-// probe returns each provider's answer.
-func (p *Providers) probe(ctx context.Context) []answer {
-	ctx, cancel := context.WithTimeout(ctx, p.timeout)
-	defer cancel()
-	answers := make([]answer, len(p.all))
-	var calls sync.WaitGroup
-	for i, each := range p.all {
-		calls.Go(func() {
-			client, a := New(each.connection), &answers[i]
-			if a.chainID, a.err = client.ChainID(ctx); a.err == nil {
-				a.head, a.err = client.HeaderByNumber(ctx, nil)
-			}
-		})
-	}
-	calls.Wait()
-	return answers
-}
-
-// record stores the results of a probe, and forgets the failures of rested providers. The caller must hold mu.
-func (p *Providers) record(answers []answer) {
-	if p.isGuessed && answers[0].chainID != nil {
-		p.chainID, p.isGuessed = answers[0].chainID, false
-	}
-	for i, each := range p.all {
-		each.chainID = cmp.Or(answers[i].chainID, each.chainID)
-		each.probeErr = p.judge(answers[i], answers)
-		if time.Since(each.failedAt) >= restTime*time.Duration(len(p.all)-1) {
-			each.failure, each.failedAt = nil, time.Time{}
-		}
-	}
-}
-
-// judge returns why an answer doesn't pass the probe, or nil.
-func (p *Providers) judge(a answer, all []answer) error {
-	if a.chainID != nil && !p.isOurChain(a.chainID) {
-		return fmt.Errorf("it serves chain %s instead of %s", a.chainID, p.chainID)
-	}
-	if a.err != nil {
-		return a.err
-	}
-	for _, other := range all {
-		if other.err == nil && p.isOurChain(other.chainID) && lagsBehind(a.head, other.head) {
-			return fmt.Errorf("it is at block %s, but the chain has reached %s", a.head.Number, other.head.Number)
-		}
-	}
-	return nil
-}
-
-// lagsBehind reports whether head looks stalled, while other shows that the chain isn't. One more block proves nothing,
-// because a chain that makes blocks on demand may have made it during the probe.
-func lagsBehind(head, other *types.Header) bool {
-	made, otherMade := time.Unix(int64(head.Time), 0), time.Unix(int64(other.Time), 0)
-	missesBlocks := other.Number.Uint64() > head.Number.Uint64()+1
-	return time.Since(made) > StalledAfter && otherMade.Sub(made) > StalledAfter && missesBlocks
 }
