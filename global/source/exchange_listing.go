@@ -27,8 +27,8 @@ import (
 //
 // Below, a pattern is a decoded Call.Answer or a part of it, and a value is the same part of the decoded response.
 
-// parseResponse returns a price or an error for each pair of a request. It fails if the response neither has a requested
-// market nor shows that the pairs aren't listed, as when a request for one pair gets another pair's market.
+// parseResponse returns a price or an error for each pair of a request. It fails if the response neither has a
+// requested market nor shows that the pairs aren't listed, as when a request for one pair gets another pair's market.
 func (e *Exchange) parseResponse(
 	r request, status int, body []byte, now time.Time, limit time.Duration,
 ) ([]rules.Result, *requestError) {
@@ -170,7 +170,7 @@ func (e *Exchange) saysUnknown(call Call, status int, body []byte, root any) boo
 	return regexp.MustCompile(`(^|\D)(` + e.Unknown + `)(\D|$)`).Match(body) // a code isn't part of a longer number
 }
 
-// hasMarketData reports whether a response has anything where the call's markets belong, however malformed. For example:
+// hasMarketData reports whether a response has anything where the call's markets belong, however malformed:
 //
 //	Pattern                          Has market data          Has none
 //	{"data":[{"bid":"{BID}"}]}       {"data":[{"x":1}]}       {"code":51001,"data":[]}

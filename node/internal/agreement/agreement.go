@@ -52,7 +52,7 @@ func (v Vote) IsMissing() bool { return v.Stance == Absent || v.Stance == NoPric
 // IsOutlier reports whether the price is more than GP_MAXDEVIATION from the median, even if it supports the median.
 func (v Vote) IsOutlier() bool { return v.Stance == Outlier || v.Stance == Tolerated }
 
-// Verdict is the outcome of one attempt for one pair. It is immutable. The zero value is unusable, so use Empty instead.
+// Verdict is the outcome of one attempt for one pair. It is immutable. Use Empty instead of the zero value.
 type Verdict struct {
 	*poll
 	index int // the pair's position in the poll
