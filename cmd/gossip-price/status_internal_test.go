@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -133,9 +134,8 @@ func TestStatusShowsTheServersSummary(t *testing.T) {
 	demo := health.Check{Name: "live_prices", State: health.Warning, Detail: "demo mode"}
 	offline := health.Check{Name: "members_heard", State: health.Warning, Detail: "bravo is offline"}
 	for want, summary := range map[string]map[string]any{
-		"Relay\n\nHealthy: 2 checks ok\n":            {"process": "relay", "state": "ok", "headline": "Healthy"},
-		"Healthy: 1 check ok\n\nWARNING live_prices": {"state": "ok", "headline": "Healthy", "notices": []any{demo}},
-		"Degraded: see the prices":                   {"state": "warning", "headline": "Degraded"},
+		"Relay\n\nHealthy: 2 checks ok\n": {"process": "relay", "state": "ok", "headline": "Healthy"},
+		"Degraded: see the prices":        {"state": "warning", "headline": "Degraded"},
 		"Degraded: 1 problem\n\nWARNING members_heard": {
 			"state": "warning", "headline": "Degraded", "problems": [][]any{{offline}},
 		},
@@ -143,6 +143,54 @@ func TestStatusShowsTheServersSummary(t *testing.T) {
 		checks := api.Checks{Checks: []health.Check{{Name: "peers", State: health.OK}, demo}}
 		url := nodeWith(t, map[string]any{"/healthz": api.Alive{}, "/v1/checks": checks, "/v1/summary": summary})
 		expect(t, 0, want, "", "", "status", "--url", url)
+	}
+}
+
+// Warnings about a trial setup don't affect the headline, so the line must say why they follow it.
+func TestStatusHeadlineAccountsForSetupWarnings(t *testing.T) {
+	t.Parallel()
+	peers := health.Check{Name: "peers", State: health.OK}
+	demo := health.Check{Name: "live_prices", State: health.Warning, Detail: "demo mode"}
+	key := health.Check{Name: "development_key", State: health.Warning, Detail: "public key"}
+	disk := health.Check{Name: "disk", State: health.Warning, Detail: "nearly full"}
+	const explanation = " (fine for a trial, not for production)\n\n"
+	for _, test := range []struct {
+		state    health.State
+		headline string
+		problems []health.Check
+		notices  []health.Check
+		want     string
+	}{
+		{
+			health.OK, "Healthy", nil,
+			[]health.Check{demo},
+			"\nHealthy: 1 check ok; 1 setup warning" + explanation + "WARNING live_prices",
+		},
+		{
+			health.OK, "Healthy", nil,
+			[]health.Check{key, demo},
+			"\nHealthy: 1 check ok; 2 setup warnings" + explanation + "WARNING development_key",
+		},
+		{
+			health.Warning, "Degraded", nil,
+			[]health.Check{demo},
+			"\nDegraded: see the prices and safety margin below; 1 setup warning" + explanation + "WARNING live_prices",
+		},
+		{
+			health.Warning, "Degraded",
+			[]health.Check{disk},
+			[]health.Check{demo},
+			"\nDegraded: 1 problem; 1 setup warning" + explanation + "WARNING disk",
+		},
+	} {
+		checks := api.Checks{Checks: slices.Concat([]health.Check{peers}, test.problems, test.notices)}
+		for _, process := range []string{"node", "bootstrap", "relay", "mirror"} {
+			url := nodeWith(t, map[string]any{"/healthz": api.Alive{}, "/v1/checks": checks, "/v1/summary": map[string]any{
+				"process": process, "state": test.state, "headline": test.headline,
+				"problems": health.GroupByCause(test.problems), "notices": test.notices,
+			}})
+			expect(t, 0, test.want, "", "", "status", "--url", url)
+		}
 	}
 }
 

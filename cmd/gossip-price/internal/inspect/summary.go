@@ -18,7 +18,7 @@ type summary struct {
 	State    health.State     `json:"state"`
 	Headline string           `json:"headline"`
 	Problems [][]health.Check `json:"problems"` // one group for each root cause
-	Notices  []health.Check   `json:"notices"`  // warnings that don't affect State
+	Notices  []health.Check   `json:"notices"`  // warnings about a trial setup, which don't affect State
 }
 
 // process is the kind of process that serves the API.
@@ -45,14 +45,8 @@ func fetchSummary(ctx context.Context, node *api.Client, s *status) summary {
 
 // write writes the headline, and then each check that is not ok with its remedy, causes before their consequences.
 func (s *summary) write(b *strings.Builder, checks int) {
-	switch {
-	case s.Headline == "":
-	case len(s.Problems) > 0:
-		fmt.Fprintf(b, "\n%s: %s\n", s.Headline, global.Plural(len(s.Problems), "problem"))
-	case s.State != health.OK:
-		fmt.Fprintf(b, "\n%s: see the prices and safety margin below\n", s.Headline)
-	default:
-		fmt.Fprintf(b, "\n%s: %s ok\n", s.Headline, global.Plural(checks-len(s.Notices), "check"))
+	if s.Headline != "" {
+		fmt.Fprintf(b, "\n%s: %s%s\n", s.Headline, s.describeState(checks), s.describeNotices())
 	}
 	for _, c := range append(slices.Concat(s.Problems...), s.Notices...) {
 		fmt.Fprintf(b, "\n%s %s: %s\n", strings.ToUpper(string(c.State)), c.Name, c.Detail)
@@ -60,4 +54,24 @@ func (s *summary) write(b *strings.Builder, checks int) {
 			fmt.Fprintf(b, "  %s\n", advice)
 		}
 	}
+}
+
+// describeState says what the headline rests on.
+func (s *summary) describeState(checks int) string {
+	switch {
+	case len(s.Problems) > 0:
+		return global.Plural(len(s.Problems), "problem")
+	case s.State != health.OK:
+		return "see the prices and safety margin below"
+	}
+	return global.Plural(checks-len(s.Notices), "check") + " ok"
+}
+
+// describeNotices accounts for the warnings that don't affect the headline. Otherwise they would seem to contradict
+// "Healthy", or to be the reason for "Degraded".
+func (s *summary) describeNotices() string {
+	if len(s.Notices) == 0 {
+		return ""
+	}
+	return "; " + global.Plural(len(s.Notices), "setup warning") + " (fine for a trial, not for production)"
 }

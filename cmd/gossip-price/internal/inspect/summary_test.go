@@ -50,7 +50,7 @@ func wantSummary(t *testing.T, member *simulation.Node, headline string, checks 
 		t.Errorf("the page shows %q, want %q", onPage, want)
 	}
 	_, health, _ := strings.Cut(status, "\n\n")
-	inStatus := submatches(health, `^(.*?): `, `: (\d+ problems?)\n`, `\n(?:WARNING|FAILING) (\w+): `)
+	inStatus := submatches(health, `^(.*?): `, `: (\d+ problems?)[;\n]`, `\n(?:WARNING|FAILING) (\w+): `)
 	inStatus = slices.DeleteFunc(inStatus, func(check string) bool { return check == "development_key" }) // a banner
 	if !slices.Equal(inStatus, want) {
 		t.Errorf("status shows %q, want %q:\n%s", inStatus, want, status)
