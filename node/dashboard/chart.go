@@ -31,7 +31,7 @@ type chart struct {
 	Dots         string    // SVG path data for isolated points and the last point
 	Grid         []int     // y coordinates of the grid lines
 	Levels       []string  // grid line labels, highest first
-	Times        []timeLabel
+	Times        []labelRow
 	Hits         []hit
 	Newest       hit
 	Every        time.Duration // candle length
@@ -82,7 +82,7 @@ func newChart(r *priceRange, policy *consensus.Policy, now time.Time, format pri
 		Dots:   p.dots(),
 		Grid:   grid,
 		Levels: levels,
-		Times:  p.timeLabels(),
+		Times:  p.labelRows(),
 		Hits:   hits,
 		Newest: hits[len(hits)-1],
 		Every:  r.every,
@@ -240,68 +240,6 @@ func describePoint(c *store.Candle, format priceFormat) string {
 	}
 	return fmt.Sprintf("%s Since %s: low %s, high %s.",
 		text, input.FormatClock(c.OpenRound), format.Price(c.Low), format.Price(c.High))
-}
-
-// timeAxis maps times to x coordinates.
-type timeAxis struct {
-	start  time.Time
-	length time.Duration
-}
-
-// newTimeAxis returns an axis from the first point to the last point or until, whichever is later. A price
-// carried forward from before since is drawn at the left edge.
-func newTimeAxis(points []store.Candle, since, until time.Time) timeAxis {
-	start := points[0].OpenRound
-	if start.Before(since) {
-		start = since
-	}
-	end := points[len(points)-1].CloseRound
-	return timeAxis{start: start, length: max(time.Second, end.Sub(start), until.Sub(start))}
-}
-
-func (a timeAxis) x(t time.Time) int {
-	return max(0, int(chartWidth*t.Sub(a.start).Seconds()/a.length.Seconds()))
-}
-
-// timeLabel is a label on the time axis.
-type timeLabel struct {
-	Middle float64 // x position, in percent
-	Text   string
-}
-
-// timeLabels returns at most five labels, aligned to round-number times.
-func (a timeAxis) timeLabels() []timeLabel {
-	step := roundStep(a.length / 5)
-	format := "15:04Z"
-	switch {
-	case step >= day:
-		format = "2 Jan"
-	case a.length < time.Minute: // the axis may not include a minute boundary
-		step = 20 * time.Second
-		format = "15:04:05Z"
-	}
-	var labels []timeLabel
-	end := a.start.Add(a.length)
-	for t := a.start.Truncate(step).Add(step); !t.After(end); t = t.Add(step) {
-		labels = append(labels, timeLabel{Middle: percentOf(a.x(t), chartWidth), Text: t.UTC().Format(format)})
-	}
-	return labels
-}
-
-var timeSteps = []time.Duration{
-	time.Minute, 2 * time.Minute, 5 * time.Minute, 15 * time.Minute,
-	time.Hour, 2 * time.Hour, 6 * time.Hour,
-	day, 2 * day, 7 * day,
-}
-
-// roundStep rounds a duration up to the next entry in timeSteps. Durations over a week are unchanged.
-func roundStep(least time.Duration) time.Duration {
-	for _, step := range timeSteps {
-		if step >= least {
-			return step
-		}
-	}
-	return least
 }
 
 // priceAxis maps prices to y coordinates. It has a grid line at every step from low to high.

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
@@ -91,4 +92,58 @@ func TestChartReadoutWorksWithoutJavaScript(t *testing.T) {
 	if !strings.HasPrefix(shown, "2026-01-02 11:30:00Z: 93,") || strings.Contains(shown, "12:00:00") {
 		t.Errorf("pointing at the chart shows %q, want only the round at 11:30:00", shown)
 	}
+}
+
+// timeLabelFaults returns what is wrong with the visible labels of the time axis.
+const timeLabelFaults = `(() => {
+  const card = document.getElementById('history').getBoundingClientRect()
+  const labels = [...document.querySelectorAll('.hits text:not(.hit *, .outliers *)')]
+    .map(e => ({ text: e.textContent, box: e.getBoundingClientRect() })).filter(label => label.box.width > 0)
+  const faults = labels.length < 2 ? ['the only labels are [' + labels.map(label => label.text) + ']'] : []
+  labels.forEach(({ text, box }, i) => {
+    if (box.left < card.left || box.right > card.right) faults.push(text + ' leaves the card')
+    if (i > 0 && box.left < labels[i - 1].box.right + 4) faults.push(text + ' touches ' + labels[i - 1].text)
+    if (labels.findIndex(label => label.text === text) < i) faults.push(text + ' is repeated')
+  })
+  return faults
+})()`
+
+func TestTimeLabelsFitEveryScreen(t *testing.T) {
+	t.Parallel()
+	b := browse(t)
+	pages := &switchableHandler{}
+	server := httptest.NewServer(pages)
+	t.Cleanup(server.Close)
+	inspect := func(name string, f *fake, query string, widths ...int64) {
+		pages.to(dashboard.New(f, "v2.0.0"))
+		b.visit(t, server.URL+"/gp/"+query, widths[0], "light")
+		for _, width := range widths {
+			b.run(t, chromedp.EmulateViewport(width, 844))
+			if faults := evaluate[[]string](t, b, timeLabelFaults); len(faults) > 0 {
+				t.Errorf("%s at %d px: %s", name, width, strings.Join(faults, "; "))
+			}
+		}
+	}
+	widths := []int64{320, 360, 768, 1280}
+	for _, period := range []string{"hour", "day", "week", "month"} {
+		inspect(period, healthy(t, 4, 1), "?chart="+period, widths...)
+	}
+
+	// An axis of 36h10m that ends at this time is the tightest: it has long labels and only three ticks, one near the edge.
+	end := time.Date(2025, 12, 31, 11, 59, 0, 0, time.UTC)
+	long := parse(t, "0.000000001234") // its labels leave less room for the chart
+	for _, length := range []time.Duration{5 * time.Second, 65 * time.Second, 10 * time.Minute, 36*time.Hour + 10*time.Minute} {
+		f := healthy(t, 4, 1)
+		setTwoPrices(f, length, end)
+		inspect(length.String(), f, "", widths...)
+
+		f = healthy(t, 4, 1)
+		setTwoPrices(f, length, end)
+		for i := range f.rounds {
+			p := &f.rounds[i].Prices[0]
+			p.Price, p.Lowest, p.Highest = &long, &long, &long
+		}
+		inspect(length.String()+"-long-price", f, "", widths[1:]...)
+	}
+	b.expectNoErrorsOrExternalRequests(t)
 }
