@@ -29,14 +29,10 @@ Adding a method to an interface breaks other implementations of it. Define a sec
 
 main() {
   local recorded release latest
-  mapfile -t recorded < <(basename -a test/released/testdata/*/)
-  if [ "${FULL:-}" != true ]; then
-    release=$(trusted_git rev-list --topo-order --max-count 1 "${recorded[@]}") ||
-      die "a release is missing from this clone: run git fetch --unshallow"
-    recorded=("$release")
-  fi
+  recorded=$(recorded_releases)
+  [ "${FULL:-}" = true ] || recorded=$(tail -n 1 <<<"$recorded")
   "$apidiff" -m -w "$tmp/current.api" "$module"
-  for release in "${recorded[@]}"; do
+  for release in $recorded; do
     compare "$release"
   done
   latest=$(trusted_git describe --tags --abbrev=0 --match='v[01].*.*' --exclude='*-*' 2>/dev/null) || return 0

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Lints, type-checks and tests the TypeScript and Python clients. It also installs them and the Go client outside the
 # checkout, and runs their guide against a devnet.
-# usage: scripts/clients.sh
+# usage: [FULL=true] scripts/clients.sh
 #
 # It needs Go, Chromium, Node.js and Python 3.11. The package supports Node.js 20 and later, but these checks also
 # run on 18.18, so that Debian 12's version is enough. Set PYTHON to use an interpreter other than /usr/bin/python3.
@@ -16,8 +16,13 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 readonly ROOT=$PWD PYTHON=${PYTHON:-/usr/bin/python3}
 export PYTHONDONTWRITEBYTECODE=1 PYTHONUNBUFFERED=1
 export npm_config_audit=false npm_config_fund=false npm_config_prefer_offline=true npm_config_update_notifier=false
-# The last release that can't stream a list of pairs or list pending prices, so it tests the clients' fallbacks.
-readonly RELEASE=fab73d3
+# The clients also run against a release's devnet. By default that is the latest release, which other checks build anyway.
+RELEASE=$(recorded_releases | tail -n 1) TEST_RELEASE_IS_OLD=false
+if [ "${FULL:-}" = true ]; then
+  # The last release that can't stream a list of pairs or list pending prices, so it tests the clients' fallbacks.
+  RELEASE=fab73d3 TEST_RELEASE_IS_OLD=true
+fi
+export TEST_RELEASE_IS_OLD
 readonly RELEASED=${XDG_CACHE_HOME:-$HOME/.cache}/gossip-price/gossip-price-$RELEASE
 servers=() example=''
 
@@ -197,9 +202,11 @@ check_typescript() {
   stop "$example"
   expect 'Z [0-9.]+$' "$(node history.mjs)"
   timeout 120 node settle.mjs | cut -d ' ' -f 2- | "$TEST_BINARY" verify --signers "$TEST_ROSTER" --network devnet
-  sed "s|$TEST_URL|$TEST_RELEASE_URL|; s|timeout(15 \* 60_000)|timeout(5000)|" settle.mjs >settle-release.mjs
-  timeout 60 node settle-release.mjs >settle.log 2>&1 && die "the loop settled on a node that doesn't report finality"
-  expect "doesn't report finality" "$(head -n 1 settle.log)"
+  if [ "$TEST_RELEASE_IS_OLD" = true ]; then
+    sed "s|$TEST_URL|$TEST_RELEASE_URL|; s|timeout(15 \* 60_000)|timeout(5000)|" settle.mjs >settle-release.mjs
+    timeout 60 node settle-release.mjs >settle.log 2>&1 && die "the loop settled on a node that doesn't report finality"
+    expect "doesn't report finality" "$(head -n 1 settle.log)"
+  fi
   expect '^malformed - id does not match' "$(node verify.mjs)"
 }
 

@@ -37,6 +37,14 @@ have() { command -v "$1" >/dev/null 2>&1; }
 # trusted_git runs git even if another user owns the checkout, which is the case for root in CI.
 trusted_git() { git -c safe.directory='*' "$@"; }
 
+# recorded_releases prints the commits of the releases in test/released/testdata, oldest first.
+recorded_releases() {
+  local recorded
+  mapfile -t recorded < <(basename -a test/released/testdata/*/)
+  trusted_git rev-list --no-walk --reverse "${recorded[@]}" ||
+    die "a release is missing from this clone: run git fetch --unshallow"
+}
+
 # can_install reports whether the script can install missing packages, which needs root and apt.
 can_install() { [ "$(id -u)" = 0 ] && have apt-get; }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/client"
 )
 
-// scripts/clients.sh starts a devnet, its mirror, and the devnet of a release that has neither a filter for several
-// pairs, nor a list of pending prices, nor final prices.
+// scripts/clients.sh starts a devnet, its mirror, and the devnet of a release. An old release has neither a filter for
+// several pairs, nor a list of pending prices, nor final prices.
 func TestLiveServers(t *testing.T) {
 	t.Parallel()
 	if os.Getenv("TEST_RELEASE_URL") == "" {
@@ -35,8 +35,8 @@ func TestLiveServers(t *testing.T) {
 			for p, err := range c.Range(ctx, "ETH-USD", time.Time{}, time.Now().AddDate(9000, 0, 0)) {
 				listed = append(listed, must(p, err))
 			}
-			isRelease := server == "TEST_RELEASE_URL"
-			if !isRelease && !slices.ContainsFunc(listed, func(p client.Price) bool { return p.ID == streamed.ID }) {
+			isOld := server == "TEST_RELEASE_URL" && os.Getenv("TEST_RELEASE_IS_OLD") == "true"
+			if !isOld && !slices.ContainsFunc(listed, func(p client.Price) bool { return p.ID == streamed.ID }) {
 				t.Errorf("the range has %v, want it to include the streamed %v", listed, streamed)
 			}
 			err := lastError(c.Range(ctx, "NONE-USD", time.Time{}, time.Now()))
@@ -46,8 +46,8 @@ func TestLiveServers(t *testing.T) {
 
 			oldest := listed[len(listed)-1]
 			p, final, err := c.At(ctx, "ETH-USD", oldest.RoundTime.Add(time.Second))
-			if p.ID != oldest.ID || final == isRelease {
-				t.Errorf("At = %v, %t, %v; want %v, %t", p, final, err, oldest, !isRelease)
+			if p.ID != oldest.ID || final == isOld {
+				t.Errorf("At = %v, %t, %v; want %v, %t", p, final, err, oldest, !isOld)
 			}
 			verify := exec.CommandContext(ctx, os.Getenv("TEST_BINARY"), "verify", "--signers", os.Getenv("TEST_ROSTER"), "--network", "devnet")
 			verify.Stdin = bytes.NewReader(p.Row())

@@ -18,12 +18,13 @@ import (
 func TestReleasedNodeGetsPricesInTimeAfterSilentCut(t *testing.T) {
 	t.Parallel()
 	const round = 5 * time.Second
+	program := release{commit: "4e40a08"}.program(t)
 	awaitTurn(t)
 	c := cluster.New(t, 4, 3)
 	c.Settings = append(c.Settings, "GP_DATABASEURL=sqlite:"+filepath.Join(t.TempDir(), "prices.db"),
 		fmt.Sprint("GP_FETCHPRICEINTERVAL=", round))
 	old := c.Nodes[1]
-	old.Program = release{commit: "4e40a08"}.program(t)
+	old.Program = program
 	c.StartAll()
 	awaitReady(t, c.Nodes[4])
 	awaitFullMargin(t, c.Nodes[4])

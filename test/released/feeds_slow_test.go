@@ -20,10 +20,11 @@ import (
 // others can price, and its direct price counts toward a quorum with their converted ones.
 func TestReleasedNodeSignsWithFeedsFileNodes(t *testing.T) {
 	t.Parallel()
+	program := release{commit: "2ebcaa2"}.program(t)
 	awaitTurn(t)
 	c := newNetwork(t, currentProgram(t))
 	released := c.Nodes[1]
-	released.Program = release{commit: "2ebcaa2"}.program(t)
+	released.Program = program
 
 	replay, err := source.NewReplay(source.Recorded(), []price.Pair{"ETH-USD", "ETH-USDT", "USDT-USD"}, time.Minute, time.Now)
 	if err != nil {

@@ -76,9 +76,11 @@ func TestPartitionedTableStaysUsable(t *testing.T) {
 		if err := connection.QueryRow(t.Context(), query).Scan(&got); err != nil || got != want {
 			t.Errorf("rows per partition: got %q (error: %v), want %q", got, err, want)
 		}
-		if out := mustRun(t, r.program(t), "", nil, list...); !strings.Contains(out, row.ID.String()) {
-			t.Errorf("the release lists:\n%s\nwant it to include row %s from the new partition", out, row.ID)
-		}
+		t.Run("the release reads the new partition", func(t *testing.T) {
+			if out := mustRun(t, r.program(t), "", nil, list...); !strings.Contains(out, row.ID.String()) {
+				t.Errorf("the release lists:\n%s\nwant it to include row %s from the new partition", out, row.ID)
+			}
+		})
 	})
 }
 
@@ -134,17 +136,20 @@ func useDatabase(t *testing.T, r release, owner string, connection *pgx.Conn) {
 	if done, err := prices.Insert(t.Context(), added); err != nil || len(done.New) != 1 {
 		t.Errorf("Insert = %+v, %v, want one new row", done, err)
 	}
-	out := mustRun(t, r.program(t), "", nil,
-		"prices", "--json", "--all", "--network", cluster.Network, "--database", address.String())
-	if rows := strings.Count(out, "\n"); rows != len(page.Rows)+1 {
-		t.Errorf("the release reads %d rows, want %d", rows, len(page.Rows)+1)
-	}
+	t.Run("the release reads every row", func(t *testing.T) { // a subtest, so that only this part can be skipped
+		out := mustRun(t, r.program(t), "", nil,
+			"prices", "--json", "--all", "--network", cluster.Network, "--database", address.String())
+		if rows := strings.Count(out, "\n"); rows != len(page.Rows)+1 {
+			t.Errorf("the release reads %d rows, want %d", rows, len(page.Rows)+1)
+		}
+	})
 }
 
 // pg_dump --enable-row-security reads each partition directly, and succeeds even if that shows no rows.
 func TestBackupThroughPolicyReadsEveryPartition(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
+		r.skipUnlessBuilt(t)
 		owner, connection := r.restoreDatabase(t, "partitioned/postgres.sql")
 		execute := func(statements string) {
 			if _, err := connection.Exec(t.Context(), statements); err != nil {

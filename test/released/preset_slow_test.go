@@ -18,7 +18,7 @@ import (
 func TestPresetNodesOfBothVersionsSignAndAgreeOnSettings(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, fifthRelease, func(t *testing.T, r release) {
-		skipMiddleRelease(t, r)
+		r.skipUnlessBuilt(t)
 		awaitTurn(t)
 		c := newPresetNetwork(t, currentProgram(t), r.path("preset"))
 		nodes := c.Nodes[1:]

@@ -24,7 +24,7 @@ func TestSignerListMatchesEquivalentRosterFile(t *testing.T) {
 }
 
 func mixSignerListAndRosterFile(t *testing.T, r release) {
-	skipMiddleRelease(t, r)
+	r.skipUnlessBuilt(t)
 	awaitTurn(t)
 	c := newNetwork(t, currentProgram(t))
 	c.Settings = append(c.Settings, fmt.Sprint("GP_FETCHPRICEINTERVAL=", interval))

@@ -5,7 +5,6 @@ package released_test
 import (
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -31,18 +30,12 @@ func awaitTurn(t *testing.T) {
 	// Build everything first, so that no compiler takes the CPU from running nodes.
 	currentProgram(t)
 	for _, r := range releases {
-		r.program(t)
+		if r.isBuilt() {
+			r.program(t)
+		}
 	}
 	networkSlots <- struct{}{}
 	t.Cleanup(func() { <-networkSlots })
-}
-
-// skipMiddleRelease leaves live networks with the releases between the first and the latest to ".ci/run --all".
-func skipMiddleRelease(t *testing.T, r release) {
-	t.Helper()
-	if r != releases[0] && r != releases[len(releases)-1] && os.Getenv("FULL") != "true" {
-		t.Skip("set FULL=true to run a live network with this release")
-	}
 }
 
 // Two released and two current nodes share a network and a database. The test upgrades the released nodes one by one,
@@ -51,7 +44,7 @@ func TestRollingUpgradeAndRollbackLoseNoRound(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	forEachRelease(t, func(t *testing.T, r release) {
-		skipMiddleRelease(t, r)
+		r.skipUnlessBuilt(t)
 		var running sync.WaitGroup
 		for name, address := range map[string]string{
 			"postgres": server.Database(t),
