@@ -28,7 +28,7 @@ services=   # PID of test/docs/services.sh
 generated=  # PID of test/docs/generated.sh
 consortium= # PID of test/docs/consortium.sh
 backed_up=  # rows that the backup contains
-stored=     # IDs of the rows that existed before the last restore
+stored=     # the pairs and rounds that had a row before the last restore
 
 # follow runs a code block in a pseudo-terminal and prints its output: follow FILE TEXT
 follow() {
@@ -100,6 +100,9 @@ HCL
 # all_rows includes created_time, which tells a restored row from one that a node has inserted again.
 all_rows() { sql 'SELECT id, created_time, base FROM prices'; }
 
+# stored_rounds leaves out the IDs. A round can have two certificates, and the nodes may put back the other one's row.
+stored_rounds() { sql 'SELECT DISTINCT pair, round_time FROM prices'; }
+
 # includes reports whether the first list has every line of the second.
 includes() { [ -z "$(comm -13 <(sort <<<"$1") <(sort <<<"$2"))" ]; }
 
@@ -117,7 +120,7 @@ follow_restore() {
 # restore loads the backup, without waiting for the nodes to insert the later rows: restore new-volume|in-place
 restore() {
   wait_for "$ROWS_WAIT" "there are rows since the backup" rows_reach $(($(wc -l <<<"$backed_up") + 1))
-  stored=$(sql 'SELECT id FROM prices')
+  stored=$(stored_rounds)
   if [ "$1" = new-volume ]; then
     follow_restore docs/guides/compose.md 'count_prices prices.dump && docker-compose down'
   else
@@ -127,10 +130,10 @@ restore() {
   includes "$(all_rows)" "$backed_up" || die "the $1 restore did not load the backup's rows"
 }
 
-refilled() { includes "$(sql 'SELECT id FROM prices')" "$stored"; }
+refilled() { includes "$(stored_rounds)" "$stored"; }
 
 check_restored() {
-  wait_for "$ROWS_WAIT" "the rows since the backup are back" refilled
+  wait_for "$ROWS_WAIT" "the prices since the backup are back" refilled
   follow docs/guides/compose.md signers= | tail -n 1 | grep -F ' 0 failed' >&2
 }
 

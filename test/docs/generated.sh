@@ -100,11 +100,12 @@ check_restore() {
   follow docs/guides/compose.md 'count_prices()'
   check_bad_backups
   wait_for "$ROWS_WAIT" "there are rows since the backup" has_more_rows "$(sql 'SELECT count(*) FROM prices')"
-  stored=$(sql 'SELECT id FROM prices')
+  # A round can have two certificates, above all after a restart, and the nodes may then put back the other one's row.
+  stored=$(sql 'SELECT DISTINCT pair, round_time FROM prices')
   follow docs/guides/compose.md 'count_prices prices.dump && docker-compose down'
   follow docs/guides/compose.md 'count_prices prices.dump && docker-compose stop'
   has_rows 'id, created_time' "$backed_up" || die "the restore did not load the backup's rows"
-  wait_for "$ROWS_WAIT" "the rows since the backup are back" has_rows id "$stored"
+  wait_for "$ROWS_WAIT" "the prices since the backup are back" has_rows 'pair, round_time' "$stored"
 }
 
 check_verification() {
