@@ -25,8 +25,8 @@ type loadControl struct {
 	heartbeater *heartbeater
 	wakeSigner  chan struct{}
 
-	peers    int         // topic peers at the start of the current attempt
-	shedding atomic.Bool // see forwarding.Facts
+	peers            int         // topic peers at the start of the current attempt
+	busyAndConnected atomic.Bool // see forwarding.Facts
 }
 
 func newLoadControl(env environment, m memory, l *link, s *catchup.Syncer, h *heartbeater) *loadControl {
@@ -47,8 +47,8 @@ func (c *loadControl) beginAttempt() {
 	peers := c.link.connected()
 	c.peers = len(peers)
 	c.heartbeater.checkHearing(peers)
-	shedding := c.gauge.Reading().Load.Busy && c.members.AllConnected(c.now(), peers)
-	if c.shedding.Swap(shedding) != shedding {
+	busyAndConnected := c.gauge.Reading().Load.Busy && c.members.AllConnected(c.now(), peers)
+	if c.busyAndConnected.Swap(busyAndConnected) != busyAndConnected {
 		global.Notify(c.wakeSigner)
 	}
 }
@@ -57,20 +57,33 @@ func (c *loadControl) beginAttempt() {
 func (c *loadControl) decideForwarding(k *keeper) time.Duration {
 	var f forwarding.Facts
 	d := c.forwarding.Decide(func() forwarding.Facts {
-		f.Now, f.Shedding = c.now(), c.shedding.Load()
+		f.Now, f.BusyAndConnected = c.now(), c.busyAndConnected.Load()
 		f.Progress, f.Unfinished = c.engine.Unfinished(f.Now)
 		f.Start, f.End, _ = c.policy.Times(f.Progress.Attempt)
 		_, f.AllHearAll = c.members.SaidHearsAll()
-		f.Writing, f.Unwritable = k.isWriting(), k.Err() != nil // in this order, so that no failure is missed
+		f.Journal = journalState(k)
 		return f
 	})
-	if d.Ask {
+	if d.Request {
 		c.syncer.RequestOverdue(f.Progress.Attempt.Round, f.Now.Sub(f.Start))
 	}
 	if d.Next.IsZero() {
 		return longestWait
 	}
 	return d.Next.Sub(f.Now)
+}
+
+// journalState returns whether the keeper's certificates are on disk.
+func journalState(k *keeper) forwarding.JournalState {
+	writing := k.isWriting() // before Err, so that a write that fails in between isn't taken for a success
+	switch {
+	case k.Err() != nil:
+		return forwarding.JournalFailing
+	case writing:
+		return forwarding.JournalWriting
+	default:
+		return forwarding.JournalIdle
+	}
 }
 
 // endAttempt evaluates a finished attempt. fetch is nil if the node fetched no prices in it.

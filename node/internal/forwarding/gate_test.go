@@ -14,7 +14,7 @@ func TestGateAppliesVerdictsToMessages(t *testing.T) {
 	}
 	nothing, open := func(*forwarding.Gate) {}, (*forwarding.Gate).Open
 	hold, stall := decide(waiting(beforeStall)), decide(waiting(stallWithoutQuorum))
-	finish, busy := decide(forwarding.Facts{AllHearAll: true}), decide(forwarding.Facts{Shedding: true})
+	finish, busy := decide(forwarding.Facts{AllHearAll: true}), decide(forwarding.Facts{BusyAndConnected: true})
 	for name, c := range map[string]struct {
 		before, after func(*forwarding.Gate) // run before and after the message arrives
 		want          string

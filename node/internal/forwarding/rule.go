@@ -74,12 +74,23 @@ type Facts struct {
 
 	// AllHearAll is whether every member's status heartbeat says that it hears all the others (rule 5.2).
 	AllHearAll bool
-	// Shedding is whether the node is busy and all members are connected to each other (rule 6.2, item 5).
-	Shedding bool
-	// Peers can request a certificate only once it is in the journal. Writing is whether one is on its way there, and
-	// Unwritable whether the journal is failing.
-	Writing, Unwritable bool
+	// BusyAndConnected is whether the node is busy and all members are connected to each other (rule 6.2, item 5).
+	BusyAndConnected bool
+
+	Journal JournalState
 }
+
+// JournalState says whether the node's certificates are on disk. Peers can request only those that are.
+type JournalState int
+
+const (
+	// JournalIdle means that every certificate that the node has completed is on disk.
+	JournalIdle JournalState = iota
+	// JournalWriting means that a certificate is on its way to the disk.
+	JournalWriting
+	// JournalFailing means that the journal isn't writable.
+	JournalFailing
+)
 
 // Verdict says what happens to the copies that a node holds, and to those that arrive before the next decision.
 type Verdict int
@@ -98,8 +109,8 @@ const (
 // Decision is the result of [Rule.Decide].
 type Decision struct {
 	Copies Verdict
-	// Ask is whether to request the certificate for the unfinished attempt's round now.
-	Ask bool
+	// Request is whether to request the certificate for the unfinished attempt's round now.
+	Request bool
 	// Next is when to decide again if no fact changes. It is zero if the decision stands until one does.
 	Next time.Time
 }
@@ -169,7 +180,7 @@ func (r *Rule) trackAttempt(f Facts) {
 		}
 	}
 	// Members do about the same work, so if this node is busy, its peers probably are too.
-	if f.AllHearAll || f.Shedding {
+	if f.AllHearAll || f.BusyAndConnected {
 		r.current.dropsAllowed = true
 	}
 }
@@ -231,7 +242,7 @@ func (r *Rule) decideRequest(f Facts, d *Decision) {
 		return
 	}
 	if !f.Now.Before(attempt.nextRequest) {
-		d.Ask = true
+		d.Request = true
 		attempt.requests++
 		attempt.nextRequest = f.Now.Add(attempt.requestPause)
 		attempt.requestPause *= 2
@@ -243,13 +254,13 @@ func (r *Rule) decideRequest(f Facts, d *Decision) {
 func (r *Rule) decideCopies(f Facts, d *Decision) {
 	lastThird := f.End.Add(-f.End.Sub(f.Start) / 3)
 	switch {
-	case f.Shedding: // copies would add to the overload
+	case f.BusyAndConnected: // copies would add to the overload
 		d.Copies = DropAll
 	case !f.AllHearAll: // some member depends on copies
 		d.Copies = Forward
-	case f.Unwritable: // peers won't be able to request the certificate from this node
+	case f.Journal == JournalFailing: // peers won't be able to request the certificate from this node
 		d.Copies = Forward
-	case !f.Unfinished && f.Writing: // peers can't request the certificate yet
+	case !f.Unfinished && f.Journal == JournalWriting: // peers can't request the certificate yet
 		d.Copies = Hold
 	case !f.Unfinished: // a peer that has missed messages can request the certificate
 		d.Copies = DropHeld
@@ -270,7 +281,7 @@ func (r *Rule) limitHold(f Facts, d *Decision) {
 		return
 	}
 	limit := maxHoldStages * r.Stage
-	if f.Writing {
+	if f.Journal == JournalWriting {
 		limit = maxHoldWhileWriting
 	}
 	// The first Hold sets the deadline. A later one can bring it forward, but never postpones it.

@@ -69,9 +69,9 @@ func TestRuleHoldsCopiesUntilAttemptFinishesOrStalls(t *testing.T) {
 		short            = func(f *forwarding.Facts) { f.End = at(shortAttempt) }
 		finished         = func(f *forwarding.Facts) { f.Unfinished = false }
 		copiesNeeded     = func(f *forwarding.Facts) { f.AllHearAll = false }
-		writing          = func(f *forwarding.Facts) { f.Writing = true }
-		journalFails     = func(f *forwarding.Facts) { f.Unwritable = true }
-		busy             = func(f *forwarding.Facts) { f.Shedding = true }
+		writing          = func(f *forwarding.Facts) { f.Journal = forwarding.JournalWriting }
+		journalFails     = func(f *forwarding.Facts) { f.Journal = forwarding.JournalFailing }
+		busy             = func(f *forwarding.Facts) { f.BusyAndConnected = true }
 	)
 	for name, c := range map[string]struct {
 		now     time.Duration
@@ -231,7 +231,7 @@ func TestSlowWriteReleasesCopies(t *testing.T) {
 		{writeBegins + maxHoldForWrite - ms, forwarding.Hold},
 		{writeBegins + maxHoldForWrite, forwarding.Forward},
 	} {
-		f := forwarding.Facts{Now: at(step.now), AllHearAll: true, Writing: true}
+		f := forwarding.Facts{Now: at(step.now), AllHearAll: true, Journal: forwarding.JournalWriting}
 		if got := rule.Decide(f).Copies; got != step.want {
 			t.Errorf("after %v: got verdict %d, want %d", step.now, got, step.want)
 		}
@@ -248,7 +248,7 @@ func TestRequestsAreRepeatedForOneMoreAttemptAfterHolding(t *testing.T) {
 		f.AllHearAll = i == 0
 		rule.Decide(f)
 		f.Now = at(firstRequest + 2*firstPause) // a second request would be overdue
-		if got := rule.Decide(f).Ask; got != want {
+		if got := rule.Decide(f).Request; got != want {
 			t.Errorf("%d attempts after holding: repeated = %t, want %t", i, got, want)
 		}
 	}
@@ -285,7 +285,7 @@ func TestRequestsAreRepeatedOnlyIfCertificateIsLikely(t *testing.T) {
 			f := waiting(now)
 			f.AllHearAll, f.Progress.Attempt.Number = now < c.heldUntil, c.attempt
 			f.Progress.Proposed = c.proposed
-			if rule.Decide(f).Ask {
+			if rule.Decide(f).Request {
 				requested = append(requested, now)
 			}
 		}
