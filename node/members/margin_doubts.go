@@ -50,7 +50,8 @@ func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
 	o := outlook{Members: m, found: found, rosters: rosters, soon: soon, ownRoster: m.ownView(soon, m.policy.At(soon))}
 	for i := range n.Members {
 		member := &n.Members[i]
-		member.Doubt = o.describe(o.doubtAboutMember(n, i), member.Address)
+		member.doubt = o.doubtAboutMember(n, i)
+		member.Doubt = o.describe(member.doubt, member.Address)
 		if h := m.heard[member.Address]; h != nil && member.Alive && o.doubtAboutSetup(member.Address, h) != noDoubt {
 			n.Mismatched++
 		}
@@ -62,9 +63,15 @@ func (m *Members) addDoubts(n *Network, found findings, rosters *vote) {
 
 // JustDisconnected reports whether the member's Doubt is that a connection to it has just closed. The member may still
 // be Online, until its last status heartbeat expires.
-func (m *Member) JustDisconnected() bool { return m.Doubt == justDisconnectedText }
+func (m *Member) JustDisconnected() bool {
+	if m.doubt == noDoubt { // another program may have built the Member, and can only set Doubt
+		return m.Doubt == releasedDisconnectedDoubt
+	}
+	return m.doubt == justDisconnected
+}
 
-const justDisconnectedText = "has just disconnected"
+// releasedDisconnectedDoubt is part of the Go API, and must stay even if describe gets other words.
+const releasedDisconnectedDoubt = "has just disconnected"
 
 // doubtAboutMember is doubtAbout for the current member i, whose connections are evidence too.
 func (o *outlook) doubtAboutMember(n *Network, i int) doubt {
@@ -169,7 +176,7 @@ func (o *outlook) describe(d doubt, a signing.Address) string {
 	case noRecentHeartbeat:
 		return "has sent no recent status heartbeat"
 	case justDisconnected:
-		return justDisconnectedText
+		return "has just disconnected"
 	case justReconnected:
 		return "has only just reconnected"
 	case failedOwnCheck:

@@ -90,6 +90,7 @@ type Member struct {
 	// Doubt says why the member may not take part in each coming round, as in "is running twice". It is empty if there
 	// is evidence that it will.
 	Doubt string `json:"-"`
+	doubt doubt  // what Doubt describes, unless package margin has added a doubt of its own
 
 	Store       string         `json:"store,omitempty"`       // the database's ID
 	StoredUntil consensus.Time `json:"stored_until,omitzero"` // all its prices are stored up to this round
