@@ -294,12 +294,17 @@ func (r *review) applyFormula(ctx context.Context, all []column, c column, f for
 // checkFormula evaluates a formula on the samples, and returns whether it is known to work for all of them. It can
 // fail an insert in three ways:
 //
-//   - It raises an error. Invalid SQL is harmful. So is an error in the data, such as a division by zero, unless the
-//     formula depends on the network, or the error is the overflow of a price. See errorSeverity.
-//   - Its value is null, in a column that doesn't allow that.
+//   - It raises an error. Invalid SQL is harmful. So is an error in the data, such as a division by zero, with two
+//     exceptions that are only risky: the formula depends on the network, or it uses price, lowest or highest and its
+//     number is out of range. See errorSeverity.
+//   - Its value is null, in a column that doesn't allow that. A column with a fill never does.
 //   - Its value is too long for the column.
 //
-// The last two are harmful unless the formula depends on the network, a time or the price. See badValueSeverity.
+// The last two are harmful unless the formula depends on the network, or uses a time or the column price. Using lowest or
+// highest is no excuse there. See badValueSeverity.
+//
+// A formula depends on the network if it uses network, pair, first_signer, a network-specific column, another table, or
+// the nodes' role or settings.
 func (r *review) checkFormula(ctx context.Context, c column, f formula) (works bool) {
 	notNull := r.holdsForSamples(ctx, f, "num_nulls("+f.assigned(c)+") = 0")
 	culprit := string(f.kind)

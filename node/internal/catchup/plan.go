@@ -8,6 +8,7 @@ import (
 )
 
 // This file decides which rounds a catch-up requests from its peer (rule 7.4). It does no I/O and reads no clock.
+// Rule 7.6 defines a peer's statement, closed and unsettled rounds, and a witness.
 //
 // Every catch-up requests the newest page of rounds. It goes back further only for one of the reasons below. The examples
 // use one-minute rounds at 12:00, so the oldest round that can be requested is yesterday's 12:00, and the pages are:
@@ -29,7 +30,8 @@ const (
 	// This node has old unsettled rounds, usually after a crash, and needs every member as a witness for them.
 	ownRoundsUnsettled reason = "own rounds unsettled"
 
-	// The next four reasons each name a round where the backlog begins. One request goes back to the oldest of them.
+	// The next four reasons each name a round where the backlog begins. One request goes back to the oldest of them,
+	// and one page further.
 
 	// The peer may have received certificates since the last catch-up with it, as during an outage or a partition.
 	timeApart reason = "time apart"
@@ -90,8 +92,7 @@ func (p pages) hasOlder() bool { return p.oldest < p.newestFrom }
 func (p pages) newestRequest() request { return request{newestPage, p.newestFrom, p.current} }
 
 // olderPart returns a request for the part of a range that lies in the older pages, or nothing if no part does. The
-// range's bounds can be any seconds, so the request begins with the round that contains the first, and ends with the round
-// after the last.
+// range's bounds can be any seconds, but a request's must be rounds, so they are rounded outward.
 func (p pages) olderPart(why reason, rounds finality.Range) []request {
 	first, last := max(rounds.First, p.oldest), min(rounds.Last, p.newestFrom-1)
 	if first > last {
@@ -100,8 +101,11 @@ func (p pages) olderPart(why reason, rounds finality.Range) []request {
 	return []request{{why, p.roundAt(first), p.roundAt(last) + p.interval}}
 }
 
-// plan is what a catch-up knows once it has fetched the newest page. Its methods return the remaining requests, and are
-// called in the order in which they appear here.
+// plan is what a catch-up knows once it has fetched the newest page. The catch-up then sends settledRequests,
+// extensionRequests, backlogRequest, routineSearchRequest and perhaps fullSearchRequest, in that order.
+//
+// Afterward, the peer is a witness for every round in the requests for the newest page, the extension and the backlog, and
+// for the rounds that it was a witness for before. The searches only repair gaps, and add no rounds to that.
 type plan struct {
 	pages pages
 	// statement is the peer's statement from the newest page.
@@ -113,7 +117,7 @@ type plan struct {
 	since consensus.Round
 	// awaitedFrom is the oldest round for which a client awaits witnesses, or nothingAwaited.
 	awaitedFrom consensus.Round
-	// turn selects the older page to search. It grows by one with each routine catch-up.
+	// turn selects the older page to search. It grows by one with each catch-up that starts because a minute has passed.
 	turn int
 }
 
@@ -132,8 +136,8 @@ func (p plan) settledRequests() (requests []request) {
 }
 
 // extensionRequests makes the peer a witness for one more page, if this node has unsettled rounds further back. own is
-// this node's statement. It returns at most one request, and the oldest round that the peer is a witness for unless that
-// request fails. It requires p.previous.
+// this node's statement. It returns at most one request. If that succeeds, the peer is a witness from witnessFrom. It
+// requires p.previous.
 //
 // For example, after a crash all earlier rounds are unsettled. A peer that is a witness from 07:00 becomes one from 02:00
 // in the next catch-up, and from 21:00 in the one after that.
@@ -150,9 +154,9 @@ func (p plan) extensionRequests(own finality.Statement) (requests []request, wit
 // backlog is the rounds from some point until now that the node has a reason to request. witnessFrom is the oldest round
 // that the peer is a witness for so far.
 //
-// The rounds just before the backlog may have reached the peer late, so the request begins one page earlier. It is
-// skipped if the newest page already includes half a page of those rounds. For example, a backlog from 09:30 needs no
-// request, and a backlog from 09:00 needs one for 04:00 to 07:00.
+// The rounds just before the backlog may have reached the peer late, so the request begins one page earlier, whatever
+// the reason. It is skipped if the newest page already includes half a page of those rounds. For example, a backlog from
+// 09:30 needs no request, and a backlog from 09:00 needs one for 04:00 to 07:00.
 func (p plan) backlogRequest(witnessFrom consensus.Round) (_ request, needed bool) {
 	from, why := p.backlogStart(witnessFrom)
 	if from >= p.pages.newestFrom+p.pages.pageLength()/2 {

@@ -30,7 +30,8 @@ const maxEntries = MaxUnsettled - 1
 //   - The node attested in it. The round is settled once the journal has a certificate for each of those pairs. If the
 //     attempt failed and no later one succeeded, the round stays unsettled.
 //   - It is in a merged entry, because there were too many rounds of the first kind to list. It stays unsettled.
-//   - It is unrecorded, which means that it precedes the record. It is settled once every member is a witness for it.
+//   - It is unrecorded, which means that it precedes the record. It is settled once every member is a witness for it,
+//     and for all later unrecorded rounds.
 //
 // Signing never waits for the disk, so the record lives in memory. Save writes it to a file when the node stops, and Open
 // deletes that file, so that a crash can't leave a stale one behind. A node that starts without the file begins a new
@@ -44,7 +45,7 @@ type Record struct {
 	policy consensus.Policy
 	path   string
 	now    func() time.Time
-	isNew  bool // Open found no usable file
+	isNew  bool // Open found no usable file, which is one sign of an unclean start (rule 7.7)
 
 	mu    sync.Mutex // guards state
 	state state
@@ -162,8 +163,8 @@ func (r *Record) Kept(c *consensus.Certificate) {
 }
 
 // WitnessedByAll records that every member is a witness for some rounds, which settles the unrecorded ones among them.
-// The journal has all of their certificates, so it doesn't matter what the node attested to in them. (It would matter if
-// one of those pairs were missing from GP_PAIRS, but rule 7.6 assumes that members use the same pairs.)
+// The journal has all of their certificates, so it doesn't matter what the node attested to in them. A node fetches only
+// the pairs in its own GP_PAIRS, so this relies on the assumption of rule 7.6 that members use the same pairs.
 //
 // The unrecorded rounds are a single range, which can only shrink from its end. So the call has no effect unless the
 // rounds include the last unrecorded one. It never removes an entry.

@@ -8,7 +8,7 @@
 // a node can't simply stop forwarding, because a connection can fail silently, many seconds before anyone notices.
 //
 // So while all members say that they hear each other, a node holds its copies. If the attempt finishes, the node drops
-// them. If the attempt stalls, which means that it makes no progress for too long, the node forwards them. A node
+// them. If the attempt stalls, which means that it is still unfinished at a deadline, the node forwards them. A node
 // whose attempt has stalled also requests the certificate, because peers that have finished have dropped their copies.
 //
 // # Example
@@ -69,6 +69,9 @@ type Facts struct {
 	// ends, or until the node has completed a certificate in it and expects no other. Progress, Start and End describe
 	// the earliest such attempt.
 	Unfinished bool
+	// Progress has two times. Observed is when the node observed or, until then, when the latest observation arrived.
+	// Quorum is when it had a quorum of observations. Progress also says whether a report was Proposed, and whether a
+	// certificate is Expected, because the observations leave something to sign.
 	Progress   consensus.Progress
 	Start, End time.Time
 
@@ -100,7 +103,8 @@ const (
 	Forward Verdict = iota
 	// Hold keeps the held copies, and holds new ones too.
 	Hold
-	// DropHeld discards the held copies. New ones are held, because they may belong to the next attempt.
+	// DropHeld discards the held copies. A new one waits for the decision that its arrival triggers, because it may
+	// belong to the next attempt.
 	DropHeld
 	// DropAll discards the held copies, and discards new ones as they arrive.
 	DropAll
@@ -156,7 +160,8 @@ func (r *Rule) NoteObservation(now time.Time, sender signing.Address, data []byt
 	}
 }
 
-// Decide returns what to do now. Call it whenever a fact changes, and at the time Decision.Next.
+// Decide returns what to do now. The node calls it after each message that arrives, whenever a fact changes, and at the
+// time Decision.Next.
 func (r *Rule) Decide(f Facts) Decision {
 	var d Decision
 	if f.Unfinished {
@@ -209,7 +214,7 @@ func (r *Rule) detectStall(f Facts, d *Decision) {
 	r.current.stalled = true
 }
 
-// progressDeadline returns how long the unfinished attempt may take before the node suspects a failed connection.
+// progressDeadline returns the time by which the attempt should have finished if no connection has failed.
 func (r *Rule) progressDeadline(f Facts) time.Time {
 	hasQuorum := !f.Progress.Quorum.IsZero()
 	allArrivedDirectly := r.lastCopiedObservation.Before(f.Start)
@@ -274,7 +279,9 @@ func (r *Rule) decideCopies(f Facts, d *Decision) {
 	}
 }
 
-// limitHold turns a Hold that has lasted too long into Forward. A Hold after that starts with a new deadline.
+// limitHold turns a Hold that has lasted too long into Forward. That verdict lasts only until the next decision, which can
+// start a new Hold with a new deadline. So during a slow write, the node forwards its copies in batches, at least 500 ms
+// apart.
 func (r *Rule) limitHold(f Facts, d *Decision) {
 	if d.Copies != Hold {
 		r.holdDeadline = time.Time{}
