@@ -16,8 +16,8 @@ const (
 	MaxAttestation = 1 << 10  // bytes per standalone attestation
 	MaxHeartbeat   = 16 << 10 // bytes per status heartbeat
 	MaxReport      = 1 << 20  // bytes per report
-	MaxWant        = 64 << 10 // bytes per catch-up request
-	MaxFound       = 4 << 20  // bytes per catch-up response
+	MaxWant        = 64 << 10 // bytes per request for certificates
+	MaxFound       = 4 << 20  // bytes per response with certificates
 )
 
 // Policy contains the settings that determine which prices are signed. All nodes in a network must agree on

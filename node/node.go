@@ -189,8 +189,8 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	}, nil
 }
 
-// syncService returns the service for peers' catch-up requests. It marks invalid ones, so that gossip penalizes their
-// senders.
+// syncService returns the service for peers' requests for certificates. It marks invalid ones, so that gossip penalizes
+// their senders.
 func syncService(policy consensus.Policy, k *keeper) gossip.ServeConfig {
 	service := catchup.Service(policy, k.journal, k)
 	serve := service.Handler

@@ -20,7 +20,8 @@ package review
 //     Harmful. The samples get no value for it, so it is marked as unsampled, as rank was.
 //   - score uses an unsampled column, so it can't be tested, and gets no problem of its own. It is unsampled in turn.
 //
-// A column is also unsampled if it exists only in the database, or if it is an identity column.
+// A column is also unsampled if the file doesn't have it, if only newer nodes send it, if it is an identity column, or if
+// its type isn't usable.
 
 import (
 	"context"

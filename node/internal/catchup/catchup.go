@@ -14,13 +14,13 @@
 // 12:00. It requests:
 //
 //  1. The newest page, 07:00 to 12:00. The response includes the peer's statement.
-//  2. The rest of its backlog, 00:00 to 07:00. That begins one page before its last catch-up with the peer, because the
-//     peer may have received earlier certificates late.
+//  2. The lookback, 00:00 to 07:00. That begins one page before its last catch-up with the peer, because the peer
+//     may have received earlier certificates late.
 //  3. One older page, in case there is a gap that it has no reason to suspect. If that page has a new certificate, it
 //     requests all older pages.
 //
-// The peer is then a witness from 00:00, or from earlier if it was one before. A catch-up with the same peer at 12:01 has
-// no backlog beyond the newest page, so it needs only steps 1 and 3.
+// The peer is then a witness from 00:00, or from earlier if it was one before. A catch-up with the same peer at 12:01
+// needs no lookback, so it has only steps 1 and 3.
 //
 // schedule.go decides when to catch up and with whom, and plan.go decides which rounds to request. This file carries out
 // those decisions, through the requests in request.go. completeness.go reports what the catch-ups have shown, round.go
@@ -76,7 +76,7 @@ type Config struct {
 	Self   signing.Address
 	// HasBootstrap is whether GP_BOOTSTRAPADDR is set, which means that the node isn't alone in an open network.
 	HasBootstrap bool
-	// Since is the round from which the node may have missed certificates while it was stopped.
+	// Since is where the lookback begins in the first catch-up with each peer, usually the newest round in the journal.
 	Since consensus.Round
 
 	Peers   Peers
@@ -117,7 +117,7 @@ func New(cfg Config) *Syncer {
 // with that peer makes up for it.
 type history struct {
 	byPeer *lru.Cache[peer.ID, pastCatchUp]
-	// firstSince is where the backlog begins in the first catch-up with a peer.
+	// firstSince is where the lookback begins in the first catch-up with a peer.
 	firstSince consensus.Round
 }
 
@@ -242,12 +242,12 @@ func (s *Syncer) fetchOlderPages(ctx context.Context, id peer.ID, p plan) (witne
 		witnessFrom, gaps = s.updateWitness(ctx, id, p)
 	}
 
-	// Certificates in the backlog are expected, so they don't count as gaps.
-	if backlog, needed := p.backlogRequest(witnessFrom); needed {
-		if !s.fetch(ctx, id, backlog).ok {
+	// Certificates in the lookback are expected, so they don't count as gaps.
+	if lookback, needed := p.lookbackRequest(witnessFrom); needed {
+		if !s.fetch(ctx, id, lookback).ok {
 			return witnessFrom, false
 		}
-		witnessFrom = min(witnessFrom, backlog.first)
+		witnessFrom = min(witnessFrom, lookback.first)
 	}
 
 	// A search only repairs gaps. The peer doesn't become a witness for the rounds that it covers.

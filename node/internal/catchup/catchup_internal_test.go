@@ -266,7 +266,7 @@ func TestCatchUpRepeatsOnlyWhatPeerHasSettled(t *testing.T) {
 	})
 }
 
-// After a crash, a node can vouch for old rounds only once it has compared them with every member. That must happen
+// After a crash, a node can vouch for old rounds only once every member is a witness for them. That must happen
 // before one of them goes down, and so without a client.
 func TestRoutineCatchUpsCoverTheDayPageByPage(t *testing.T) {
 	t.Parallel()

@@ -30,12 +30,12 @@ const (
 	// This node has old unsettled rounds, usually after a crash, and needs every member as a witness for them.
 	ownRoundsUnsettled reason = "own rounds unsettled"
 
-	// The next four reasons each name a round where the backlog begins. One request goes back to the oldest of them,
+	// The next four reasons each name a round where the lookback begins. One request goes back to the oldest of them,
 	// and one page further.
 
 	// The peer may have received certificates since the last catch-up with it, as during an outage or a partition.
 	timeApart reason = "time apart"
-	// The peer has closed rounds that its previous statement left open, as when its journal has recovered.
+	// The peer has closed more rounds since its previous statement, as when its journal has recovered.
 	peerClosed reason = "peer closed rounds"
 	// The last catch-up seems to lie in the future, so the node can't tell what it has missed.
 	clockSetBack reason = "clock set back"
@@ -44,7 +44,7 @@ const (
 
 	// A gap can also have a cause that the node doesn't know of, so each catch-up searches one older page.
 	routineSearch reason = "routine search"
-	// A request outside the newest page and the backlog found a certificate, and that gap is unlikely to be the only one.
+	// A request outside the newest page and the lookback found a certificate, and that gap is unlikely to be the only one.
 	gapFound reason = "gap found"
 )
 
@@ -102,9 +102,9 @@ func (p pages) olderPart(why reason, rounds finality.Range) []request {
 }
 
 // plan is what a catch-up knows once it has fetched the newest page. The catch-up then sends settledRequests,
-// extensionRequests, backlogRequest, routineSearchRequest and perhaps fullSearchRequest, in that order.
+// extensionRequests, lookbackRequest, routineSearchRequest and perhaps fullSearchRequest, in that order.
 //
-// Afterward, the peer is a witness for every round in the requests for the newest page, the extension and the backlog, and
+// Afterward, the peer is a witness for every round in the requests for the newest page, the extension and the lookback, and
 // for the rounds that it was a witness for before. The searches only repair gaps, and add no rounds to that.
 type plan struct {
 	pages pages
@@ -112,8 +112,8 @@ type plan struct {
 	statement finality.Statement
 	// previous is the result of the last successful catch-up with the peer, or nil if this is the first.
 	previous *finality.Witness
-	// since is the round of that catch-up. For the first one, it is the round from which the node may have missed
-	// certificates while it was stopped, or finality.BeginningOfTime if the node is starting over.
+	// since is the round of that catch-up. For the first one, it is usually the newest round that the journal had at
+	// startup. It is finality.BeginningOfTime if the journal was empty, or if the node is starting over.
 	since consensus.Round
 	// awaitedFrom is the oldest round for which a client awaits witnesses, or nothingAwaited.
 	awaitedFrom consensus.Round
@@ -150,23 +150,23 @@ func (p plan) extensionRequests(own finality.Statement) (requests []request, wit
 	return p.pages.olderPart(ownRoundsUnsettled, page), page.First
 }
 
-// backlogRequest returns the request for the part of the backlog that the newest page didn't cover, if one is needed. The
-// backlog is the rounds from some point until now that the node has a reason to request. witnessFrom is the oldest round
-// that the peer is a witness for so far.
+// lookbackRequest returns the request for the part of the lookback that the newest page didn't cover, if one is needed.
+// The lookback is the rounds from some point until now that the node has a reason to request. witnessFrom is the oldest
+// round that the peer is a witness for so far.
 //
-// The rounds just before the backlog may have reached the peer late, so the request begins one page earlier, whatever
-// the reason. It is skipped if the newest page already includes half a page of those rounds. For example, a backlog from
-// 09:30 needs no request, and a backlog from 09:00 needs one for 04:00 to 07:00.
-func (p plan) backlogRequest(witnessFrom consensus.Round) (_ request, needed bool) {
-	from, why := p.backlogStart(witnessFrom)
+// The rounds just before the lookback may have reached the peer late, so the request begins one page earlier, whatever
+// the reason. It is skipped if the newest page already includes half a page of those rounds. For example, a lookback from
+// 09:30 needs no request, and a lookback from 09:00 needs one for 04:00 to 07:00.
+func (p plan) lookbackRequest(witnessFrom consensus.Round) (_ request, needed bool) {
+	from, why := p.lookbackStart(witnessFrom)
 	if from >= p.pages.newestFrom+p.pages.pageLength()/2 {
 		return request{}, false
 	}
 	return request{why, p.pages.pageBefore(from), p.pages.newestFrom}, true
 }
 
-// backlogStart returns the round where the backlog begins, and the reason that goes back that far.
-func (p plan) backlogStart(witnessFrom consensus.Round) (from consensus.Round, why reason) {
+// lookbackStart returns the round where the lookback begins, and the reason that goes back that far.
+func (p plan) lookbackStart(witnessFrom consensus.Round) (from consensus.Round, why reason) {
 	from, why = p.since, timeApart
 	if p.peerClosedMore() && p.previous.ClosedBefore < from {
 		from, why = p.previous.ClosedBefore, peerClosed
@@ -180,7 +180,7 @@ func (p plan) backlogStart(witnessFrom consensus.Round) (from consensus.Round, w
 	return from, why
 }
 
-// peerClosedMore reports whether the peer's statement closes rounds that its previous one left open. The peer may have
+// peerClosedMore reports whether the peer's statement closes more rounds than its previous one. The peer may have
 // added certificates to those rounds after the last catch-up.
 func (p plan) peerClosedMore() bool {
 	return p.previous != nil && p.statement.ClosedBefore > p.previous.ClosedBefore

@@ -125,7 +125,7 @@ func TestPlanExtendsWitnessTowardOwnUnsettledRounds(t *testing.T) {
 	}
 }
 
-func TestPlanRequestsBacklogForItsOldestReason(t *testing.T) {
+func TestPlanRequestsLookbackForItsOldestReason(t *testing.T) {
 	t.Parallel()
 	var none request
 	for name, test := range map[string]struct {
@@ -171,7 +171,7 @@ func TestPlanRequestsBacklogForItsOldestReason(t *testing.T) {
 	} {
 		p := routinePlan()
 		test.change(&p)
-		if got, needed := p.backlogRequest(today(2, 0)); got != test.want || needed != (test.want != none) {
+		if got, needed := p.lookbackRequest(today(2, 0)); got != test.want || needed != (test.want != none) {
 			t.Errorf("%s: got %v (needed: %t), want %v", name, got, needed, test.want)
 		}
 	}

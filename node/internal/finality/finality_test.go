@@ -149,11 +149,11 @@ func TestRecordSurvivesRestartButNotCrash(t *testing.T) {
 	r.open()
 	r.wantUnsettled("crash", finality.Range{Last: round + 600})
 	r.WitnessedByAll(finality.Range{First: round, Last: round + 599})
-	r.wantUnsettled("complete until the round of the crash", finality.Range{Last: round + 600})
+	r.wantUnsettled("witnessed until the round of the crash", finality.Range{Last: round + 600})
 	r.WitnessedByAll(finality.Range{First: round, Last: round + 659})
-	r.wantUnsettled("complete through that round", finality.Range{Last: round - 1})
+	r.wantUnsettled("witnessed through that round", finality.Range{Last: round - 1})
 	r.WitnessedByAll(finality.Range{Last: round + 659})
-	r.wantUnsettled("complete from the beginning")
+	r.wantUnsettled("witnessed from the beginning")
 }
 
 func TestFullRecordForgetsNoRound(t *testing.T) {

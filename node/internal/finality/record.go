@@ -37,10 +37,10 @@ const maxEntries = MaxUnsettled - 1
 // deletes that file, so that a crash can't leave a stale one behind. A node that starts without the file begins a new
 // record with the next round.
 //
-// For example, with 10-minute rounds, a node attests to BTC-USD and ETH-USD at 12:20, but gets a certificate only for
+// For example, with one-minute rounds, a node attests to BTC-USD and ETH-USD at 12:20, but gets a certificate only for
 // ETH-USD. Its statement lists the round of 12:20, also after a clean restart. If it crashes instead and restarts at
-// 12:34, its statement lists every round up to 12:30. Once every member is a witness for 08:00 to 12:30, it lists only the
-// rounds before 08:00.
+// 12:34, its statement lists every round up to 12:34. Once every member is a witness for 07:35 to 12:34, it lists only the
+// rounds before 07:35.
 type Record struct {
 	policy consensus.Policy
 	path   string

@@ -99,7 +99,7 @@ func (r *Renewal) Step(now time.Time, writable bool) (consensus.Step, error) {
 	if len(outdated) == 0 {
 		return r.engine.Step(now, writable)
 	}
-	r.finalizeEndedAttempts(now)
+	r.recordQuietPairs(now)
 	for c := range outdated {
 		r.engine.Forget(c)
 	}
@@ -133,20 +133,20 @@ func (r *Renewal) toHide(now time.Time) map[*consensus.Certificate]bool {
 	return set
 }
 
-// finalizeEndedAttempts makes the engine decide which pairs were quiet in the attempts that have ended, while it can still
+// recordQuietPairs makes the engine decide which pairs were quiet in the attempts that have ended, while it can still
 // see their certificates. Otherwise Engine.Step would decide that while they are hidden. It would find the pairs due, and
 // a renewal that fails would count as a missed price.
-func (r *Renewal) finalizeEndedAttempts(now time.Time) {
+func (r *Renewal) recordQuietPairs(now time.Time) {
 	for _, s := range r.engine.Attempts() {
 		if _, end, _ := r.policy.Times(s.Attempt); !now.Before(end) {
-			finalize(r.engine, s.Attempt)
+			recordQuietPairsOf(r.engine, s.Attempt)
 		}
 	}
 }
 
-// finalize makes the engine decide which pairs were quiet in an attempt. The engine has no method for that alone. It does
-// so whenever it is asked what to observe in the next attempt, and that question changes nothing else.
-func finalize(engine *consensus.Engine, a consensus.Attempt) {
+// recordQuietPairsOf makes the engine decide which pairs were quiet in an attempt. The engine has no method for
+// that alone. It does so whenever it is asked what to observe in the next attempt, which changes nothing else.
+func recordQuietPairsOf(engine *consensus.Engine, a consensus.Attempt) {
 	_ = engine.ToObserve(consensus.Attempt{Round: a.Round, Number: a.Number + 1})
 }
 
