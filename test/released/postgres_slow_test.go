@@ -149,7 +149,6 @@ func useDatabase(t *testing.T, r release, owner string, connection *pgx.Conn) {
 func TestBackupThroughPolicyReadsEveryPartition(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
-		r.skipUnlessBuilt(t)
 		owner, connection := r.restoreDatabase(t, "partitioned/postgres.sql")
 		execute := func(statements string) {
 			if _, err := connection.Exec(t.Context(), statements); err != nil {
@@ -159,9 +158,10 @@ func TestBackupThroughPolicyReadsEveryPartition(t *testing.T) {
 		execute(`CREATE ROLE backup; GRANT SELECT ON ALL TABLES IN SCHEMA public TO backup;
 			ALTER TABLE public.prices ENABLE ROW LEVEL SECURITY;
 			CREATE POLICY select_backup ON public.prices FOR SELECT TO backup USING (true)`)
-		for _, program := range []string{r.program(t), currentProgram(t)} {
-			mustRun(t, program, "", []string{"GP_DATABASEURL=" + owner}, "migrate")
+		if r.isBuilt() {
+			migrate(t, r.program(t), owner)
 		}
+		migrate(t, currentProgram(t), owner)
 		if again, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner}); err != nil || len(again) > 0 {
 			t.Errorf("another migration ran %q (error: %v), want no statements", again, err)
 		}

@@ -46,7 +46,10 @@ func TestRecordRelease(t *testing.T) { //nolint:paralleltest // it depends on ro
 	for _, release := range releases { //nolint:paralleltest // as above
 		t.Run(release.commit, func(t *testing.T) {
 			step := func(name string, record func(*recorder)) {
-				t.Run(name, func(t *testing.T) { record(&recorder{T: t, release: release, program: release.program(t)}) })
+				t.Run(name, func(t *testing.T) {
+					program := build(t, release.commit, cluster.ReleaseScript(release.commit)) // even without FULL
+					record(&recorder{T: t, release: release, program: program})
+				})
 			}
 			step("commands", (*recorder).commands)
 			step("organisation", (*recorder).organisation)
