@@ -87,7 +87,7 @@ type axisWidth struct {
 }
 
 // axisWidths must match the container queries in style.css.
-var axisWidths = []axisWidth{{"narrow", 10}, {"medium", 15}, {"wide", 40}}
+var axisWidths = []axisWidth{{"narrow", 10}, {"small", 15}, {"medium", 25}, {"wide", 40}}
 
 // Sizes of the labels, in rem.
 const (
