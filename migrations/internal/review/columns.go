@@ -21,7 +21,7 @@ package review
 //   - score uses an unsampled column, so it can't be tested, and gets no problem of its own. It is unsampled in turn.
 //
 // A column is also unsampled if the file doesn't have it, if only newer nodes send it, if it is an identity column, or if
-// its type isn't usable.
+// nodes don't write it and its type isn't usable.
 
 import (
 	"context"
@@ -295,16 +295,16 @@ func (r *review) applyFormula(ctx context.Context, all []column, c column, f for
 // checkFormula evaluates a formula on the samples, and returns whether it is known to work for all of them. It can
 // fail an insert in three ways:
 //
-//   - It raises an error. Invalid SQL is harmful. So is an error in the data, such as a division by zero, with two
-//     exceptions that are only risky: the formula depends on the network, or it uses price, lowest or highest and its
-//     number is out of range. See errorSeverity.
-//   - Its value is null, in a column that doesn't allow that. A column with a fill never does.
+//   - It raises an error. Invalid SQL is harmful. So is an error in the data, such as a division by zero, unless the
+//     formula depends on the network, or it uses price, lowest or highest and its number is out of range. An error from
+//     the owner's own domain or function is only risky. See errorSeverity.
+//   - Its value is null, in a column that doesn't allow that. A column with a fill never allows null.
 //   - Its value is too long for the column.
 //
 // The last two are harmful unless the formula depends on the network, or uses a time or the column price. Using lowest or
 // highest is no excuse there. See badValueSeverity.
 //
-// A formula depends on the network if it uses network, pair, first_signer, a network-specific column, another table, or
+// A formula depends on the network if it uses network, pair, first_signer, a network-specific column, a SELECT, or
 // the nodes' role or settings.
 func (r *review) checkFormula(ctx context.Context, c column, f formula) (works bool) {
 	notNull := r.holdsForSamples(ctx, f, "num_nulls("+f.assigned(c)+") = 0")

@@ -14,13 +14,13 @@
 // 12:00. It requests:
 //
 //  1. The newest page, 07:00 to 12:00. The response includes the peer's statement.
-//  2. The lookback, 00:00 to 07:00. That begins one page before its last catch-up with the peer, because the peer
-//     may have received earlier certificates late.
+//  2. 00:00 to 07:00, for the lookback, which begins at its last catch-up with the peer. The request starts one page
+//     earlier, because the peer may have received earlier certificates late.
 //  3. One older page, in case there is a gap that it has no reason to suspect. If that page has a new certificate, it
 //     requests all older pages.
 //
 // The peer is then a witness from 00:00, or from earlier if it was one before. A catch-up with the same peer at 12:01
-// needs no lookback, so it has only steps 1 and 3.
+// finds its lookback within the newest page, so it has only steps 1 and 3.
 //
 // schedule.go decides when to catch up and with whom, and plan.go decides which rounds to request. This file carries out
 // those decisions, through the requests in request.go. completeness.go reports what the catch-ups have shown, round.go

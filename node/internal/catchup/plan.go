@@ -104,8 +104,8 @@ func (p pages) olderPart(why reason, rounds finality.Range) []request {
 // plan is what a catch-up knows once it has fetched the newest page. The catch-up then sends settledRequests,
 // extensionRequests, lookbackRequest, routineSearchRequest and perhaps fullSearchRequest, in that order.
 //
-// Afterward, the peer is a witness for every round in the requests for the newest page, the extension and the lookback, and
-// for the rounds that it was a witness for before. The searches only repair gaps, and add no rounds to that.
+// If all of them succeed, the peer is a witness for every round in the requests for the newest page, the extension and the
+// lookback, and for the rounds that it was a witness for before. The searches only repair gaps, and add no rounds to that.
 type plan struct {
 	pages pages
 	// statement is the peer's statement from the newest page.

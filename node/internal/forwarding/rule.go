@@ -71,7 +71,7 @@ type Facts struct {
 	Unfinished bool
 	// Progress has two times. Observed is when the node observed or, until then, when the latest observation arrived.
 	// Quorum is when it had a quorum of observations. Progress also says whether a report was Proposed, and whether a
-	// certificate is Expected, because the observations leave something to sign.
+	// certificate is Expected, which it is unless the observations show that there is nothing to sign.
 	Progress   consensus.Progress
 	Start, End time.Time
 
@@ -214,7 +214,7 @@ func (r *Rule) detectStall(f Facts, d *Decision) {
 	r.current.stalled = true
 }
 
-// progressDeadline returns the time by which the attempt should have finished if no connection has failed.
+// progressDeadline returns the time at which the node suspects a failed connection, if the attempt is still unfinished.
 func (r *Rule) progressDeadline(f Facts) time.Time {
 	hasQuorum := !f.Progress.Quorum.IsZero()
 	allArrivedDirectly := r.lastCopiedObservation.Before(f.Start)
