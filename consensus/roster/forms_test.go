@@ -176,7 +176,8 @@ func describe(r *roster.Roster) (text string) {
 		text += fmt.Sprintln(q.Count, q.From)
 	}
 	for _, m := range r.MemberLines() {
-		text += fmt.Sprintln(m.Address, m.From, m.Until, m.Comment)
+		comment := strings.TrimSuffix(m.Comment, " ") // the name in "Acme :" keeps its space, which changes nothing
+		text += fmt.Sprintln(m.Address, m.From, m.Until, comment)
 	}
 	return text
 }

@@ -225,6 +225,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(expand("quorum=1\nquorum=2 from=(2)\n<1> until=(3) # one\n<2> from=(2)\n<1> from=(4)\n"))
 	f.Add(expand("<1> from=0000-01-01T00:00Z until=9999-12-31T23:59:59.9-23:00\n"))
 	f.Add(expand("<1> " + anvilKey))
+	f.Add(expand("Acme :;<1>"))
 	key := regexp.MustCompile(`[0-9a-fA-F]{64}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		r, err := roster.Parse(strings.NewReader(text), 1)
