@@ -31,9 +31,10 @@ func TestNormalizeProducesCanonicalForm(t *testing.T) {
 			",address,name\n0,<1>,a\n1,<2>,b", "address name\n<1> a\n<2> b",
 		},
 		"<1> # a\n<2>\n":         {"name;address\na;<1>\n;<2>"},
-		"<1> # Acme Inc.\n":      {`<1>,"Acme, Inc."`, `<1> "Acme Inc."`, "Acme Inc.\t<1>"},
+		"<1> # Acme Inc.\n":      {`<1>,"Acme, Inc."`, `<1> "Acme Inc."`, "Acme Inc.\t<1>", "Acme Inc. :;<1>"},
 		"<1> # Z\xfcrich\n":      {"<1>;Z\xfcrich"},
 		"<1> # a # Berlin\n":     {"<1> a #Berlin"},
+		"<1> # a  # Berlin\n":    {"a :;<1> # Berlin"}, // fingerprints depend on the second space
 		"# ours\n<1>\n<2>\n":     {"<1>,<2> # ours", "\"# ours\n<1>\n<2>"},
 		"<1> until=(2) # a\n":    {"<1> until=(2) a", `a <1> Until = "2000-01-02"`, "<1>\u00a0until=(2) # a"},
 		"quorum=2\n\n <1>\t#a\n": {"Quorum = 2,\r\n\r\n <1>\t#a"},
@@ -176,8 +177,7 @@ func describe(r *roster.Roster) (text string) {
 		text += fmt.Sprintln(q.Count, q.From)
 	}
 	for _, m := range r.MemberLines() {
-		comment := strings.TrimSuffix(m.Comment, " ") // the name in "Acme :" keeps its space, which changes nothing
-		text += fmt.Sprintln(m.Address, m.From, m.Until, comment)
+		text += fmt.Sprintln(m.Address, m.From, m.Until, m.Comment)
 	}
 	return text
 }

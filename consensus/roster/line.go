@@ -93,6 +93,9 @@ func (l *line) member(e entry) MemberLine {
 	case l.comment != "":
 		comment += " # " + l.comment
 	}
+	// The name in "Acme :" ends with a space. Before a # that space must stay, because it is part of a
+	// consortium's fingerprint.
+	comment = strings.TrimSpace(comment)
 	return MemberLine{Address: e.address, From: l.from, Until: l.until, Comment: comment, Line: l.number}
 }
 
