@@ -34,7 +34,7 @@ func TestNormalizeProducesCanonicalForm(t *testing.T) {
 		"<1> # Acme Inc.\n":      {`<1>,"Acme, Inc."`, `<1> "Acme Inc."`, "Acme Inc.\t<1>", "Acme Inc. :;<1>"},
 		"<1> # Z\xfcrich\n":      {"<1>;Z\xfcrich"},
 		"<1> # a # Berlin\n":     {"<1> a #Berlin"},
-		"<1> # a  # Berlin\n":    {"a :;<1> # Berlin"}, // fingerprints depend on the second space
+		"<1> # a  # Berlin\n":    {"a :;<1> # Berlin"}, // fingerprints depend on both spaces after "a"
 		"# ours\n<1>\n<2>\n":     {"<1>,<2> # ours", "\"# ours\n<1>\n<2>"},
 		"<1> until=(2) # a\n":    {"<1> until=(2) a", `a <1> Until = "2000-01-02"`, "<1>\u00a0until=(2) # a"},
 		"quorum=2\n\n <1>\t#a\n": {"Quorum = 2,\r\n\r\n <1>\t#a"},

@@ -93,8 +93,8 @@ func (l *line) member(e entry) MemberLine {
 	case l.comment != "":
 		comment += " # " + l.comment
 	}
-	// The name in "Acme :" ends with a space. Before a # that space must stay, because it is part of a
-	// consortium's fingerprint.
+	// Parsing "Acme :" leaves the name "Acme ". Trim the whole comment rather than the name, because a
+	// consortium's fingerprint ignores a space at the end of a line, but includes one before a #.
 	comment = strings.TrimSpace(comment)
 	return MemberLine{Address: e.address, From: l.from, Until: l.until, Comment: comment, Line: l.number}
 }
