@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
@@ -25,6 +26,8 @@ import (
 // These tests simulate power loss. strace records the system calls of a process that writes a real file, and a model
 // of a disk replays them. At each sync, the data that would survive must include every acknowledged write.
 // One goroutine does all of that, so the race detector would only make them slow.
+//
+// The tests run in virtual time, because a traced process on a busy machine can exceed the store's disk timeouts.
 
 const (
 	// powerPath is the environment variable that makes a test act as the traced process. Its value is the file to
@@ -39,6 +42,10 @@ const (
 
 func TestJournalSurvivesPowerLoss(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, cutPowerToJournal)
+}
+
+func cutPowerToJournal(t *testing.T) {
 	w := storetest.FixedNetwork(t, network, 3, 2)
 	var list []*consensus.Certificate
 	for i := range powerRounds {
@@ -74,6 +81,10 @@ func TestJournalSurvivesPowerLoss(t *testing.T) {
 // Once Insert returns, the journal marks a price as stored and later deletes it, so the insert must be durable.
 func TestSQLitePricesSurvivePowerLoss(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, cutPowerToPrices)
+}
+
+func cutPowerToPrices(t *testing.T) {
 	const pairs = 150
 	w := storetest.FixedNetwork(t, network, 3, 2)
 	write := func(path string, announce func()) {
