@@ -59,6 +59,7 @@ func newFeeMarket(t *testing.T, baseFee int64) *feeMarket {
 	settings.Genesis = &core.Genesis{Config: &rules, GasLimit: blockGas, BaseFee: big.NewInt(baseFee), Alloc: alloc}
 	settings.SyncMode, settings.TxPool.NoLocals, settings.LogNoHistory = ethconfig.FullSync, true, true
 	settings.Miner.GasCeil = blockGas
+	noRealTimeLimits(nil, &settings)
 	m := new(feeMarket)
 	m.baseFee.Store(baseFee)
 	if m.eth, err = eth.New(server, &settings); err == nil {

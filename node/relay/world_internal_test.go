@@ -49,6 +49,12 @@ const (
 
 type chainOption = func(*node.Config, *ethconfig.Config)
 
+// noRealTimeLimits lifts geth's limits of 5 s for eth_call and 2 s for filling a block. The chain runs in real time, so
+// a busy machine could otherwise fail a call or leave a transaction out of a block.
+func noRealTimeLimits(_ *node.Config, chain *ethconfig.Config) {
+	chain.RPCEVMTimeout, chain.Miner.Recommit = 0, time.Hour
+}
+
 // world is a simulated chain with a network's contract deployed on it.
 type world struct {
 	t        *testing.T
@@ -125,7 +131,8 @@ func newBackend(t *testing.T, options []chainOption) *backend {
 	noCachesOrLogIndex := func(_ *node.Config, chain *ethconfig.Config) {
 		chain.TrieCleanCache, chain.SnapshotCache, chain.LogNoHistory = 0, 0, true
 	}
-	chain := simulated.NewBackend(alloc, append([]chainOption{currentRules, noCachesOrLogIndex}, options...)...)
+	defaults := []chainOption{currentRules, noCachesOrLogIndex, noRealTimeLimits}
+	chain := simulated.NewBackend(alloc, append(defaults, options...)...)
 	t.Cleanup(func() { _ = chain.Close() })
 	// The simulated client embeds the real one, but doesn't expose its connection.
 	client, _ := reflect.TypeAssert[*ethclient.Client](reflect.ValueOf(chain.Client()).Field(0))
