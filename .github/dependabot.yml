@@ -2,7 +2,7 @@
 # change, so directories are listed by name.
 #
 # Update these by hand: the Go image, which the Dockerfile and the workflows share (see scripts/images.sh),
-# actionlint.mod and apidiff.mod in scripts/tools, and WHEEL_TOOLS in scripts/release.sh.
+# scripts/tools/actionlint.mod, and WHEEL_TOOLS in scripts/release.sh.
 # test/onchain/testdata/uniswap stays at the versions that Uniswap deployed.
 version: 2
 updates:

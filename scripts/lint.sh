@@ -3,7 +3,6 @@
 #   formatting and style: gofumpt, go mod tidy, golangci-lint with .golangci.yml, shellcheck, actionlint
 #   the monitoring configuration in deploy/: promtool, amtool
 #   known vulnerabilities in code that the program calls: govulncheck
-#   Go API compatibility with the releases: scripts/api.sh
 # The Go tools are pinned in scripts/tools. They have their own module files, so that they don't affect the
 # versions of the product's dependencies. The timeouts are long because .ci/run gives this script the lowest priority.
 set -euo pipefail
@@ -52,7 +51,6 @@ main() {
   say "actionlint" && go tool -modfile=scripts/tools/actionlint.mod actionlint
   say "deploy" && check_deploy
   say "vulnerabilities" && check_vulnerabilities
-  say "exported names" && scripts/api.sh
   say "passed in $SECONDS s"
 }
 

@@ -2,6 +2,7 @@ package released_test
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -28,7 +29,7 @@ func TestMonitoringNamesRemain(t *testing.T) {
 	today := monitoringNames(func(path string) string { return readFile(t, root, path) })
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
 		released := strings.Split(strings.TrimSpace(string(r.read(t, "monitoring.txt"))), "\n")
-		if gone := without(released, today); len(gone) > 0 {
+		if gone := slices.DeleteFunc(released, func(name string) bool { return slices.Contains(today, name) }); len(gone) > 0 {
 			t.Errorf("want every released name in docs/reference and alerts.yml, but these are missing:\n%s",
 				strings.Join(gone, "\n"))
 		}

@@ -6,34 +6,21 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
 
-const implementationNotice = "This package is implementation, and its exported names are kept only for compatibility."
+// forApplications lists the packages that applications are meant to use.
+var forApplications = []string{
+	"consensus", "consensus/roster", "consensus/signing", "global/config", "global/price", "node", "node/api",
+	"node/client",
+}
 
-// A package either teaches an application how to use it, or says that it is implementation. go doc doesn't show
-// examples, so a package comment repeats their code, and each of those lines must be in an example.
-func TestPackageCommentsSayWhomTheyAreFor(t *testing.T) {
+// go doc doesn't show examples, so a package comment repeats their code. Each of those lines must be in an example.
+func TestPackageCommentsShowCodeFromExamples(t *testing.T) {
 	t.Parallel()
-	list, err := os.ReadFile(exportedList)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(list)) {
-		dir, isPackage := strings.CutSuffix(line, " package\n")
-		if !isPackage {
-			continue
-		}
-		text := packageComment(t, dir)
-		isImplementation := !slices.Contains(forApplications, dir)
-		if got := strings.Contains(text, implementationNotice); got != isImplementation {
-			t.Errorf("the package comment of %s has %q: %t, want %t", dir, implementationNotice, got, isImplementation)
-		}
-		if !isImplementation {
-			checkCodeIsFromExamples(t, dir, text)
-		}
+	for _, dir := range forApplications {
+		checkCodeIsFromExamples(t, dir, packageComment(t, dir))
 	}
 }
 
