@@ -51,7 +51,7 @@ func loadEnvironment(ctx context.Context, cfg config.Config, parts Parts) (envir
 	}
 	var rosterFile *roster.File
 	if cfg.SignersFile != "" {
-		rosterFile, err = roster.Open(cfg.SignersFile, cfg.MinimumSignerCount, parts.Now())
+		rosterFile, err = roster.Open(cfg.SignersFile, cfg.StatedQuorum(), parts.Now())
 		if err != nil {
 			return environment{}, err
 		}
@@ -101,7 +101,7 @@ type fallbackRoster struct{ roster.Source }
 func (fallbackRoster) IsFallback() {}
 
 func readRosterOrNobody(cfg config.Config) *roster.Roster {
-	file, err := roster.Open(cfg.SignersFile, cfg.MinimumSignerCount, time.Now())
+	file, err := roster.Open(cfg.SignersFile, cfg.StatedQuorum(), time.Now())
 	if err != nil {
 		// An empty list would be an open network, and nobody has the key of the zero address.
 		return roster.Plain([]signing.Address{{}}, cfg.MinimumSignerCount)

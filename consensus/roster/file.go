@@ -32,8 +32,7 @@ type File struct {
 }
 
 // Open reads a roster file and checks that nodes can use it: it must end with a newline and pass Check.
-// quorum applies to all rounds unless the roster sets its own. With 0, no price verifies unless it does.
-// A File does not need to be closed.
+// quorum has the same meaning as in [Parse], also when the file is reloaded. A File does not need to be closed.
 func Open(path string, quorum int, now time.Time) (*File, error) {
 	f := &File{path: path, quorum: quorum}
 	if err := f.adopt(readFile(path), now); err != nil {

@@ -11,9 +11,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// MaxQuorum is the largest quorum, and so the maximum number of signatures in a certificate.
-const MaxQuorum = 31
-
 // line is one parsed line of a roster. It contains addresses, a quorum, or neither.
 type line struct {
 	number  int
@@ -28,10 +25,17 @@ type line struct {
 // parseContent parses the part of a line before the #.
 func (l *line) parseContent(content string) error {
 	rest, options := cutOptions(content)
-	for _, o := range options {
+	for i, o := range options {
+		if slices.ContainsFunc(options[:i], o.hasSameName) {
+			return fmt.Errorf("%s: the line already has %s=: remove one, or give each its own line",
+				o.quoted(), strings.ToLower(o.name))
+		}
 		if err := l.setOption(o); err != nil {
 			return err
 		}
+	}
+	if err := checkComment(l.comment); err != nil {
+		return err
 	}
 	if l.quorum > 0 {
 		return l.checkQuorum(rest)
@@ -44,12 +48,7 @@ func (l *line) parseContent(content string) error {
 	if len(options) > 0 && len(entries) != 1 {
 		return fmt.Errorf("%s: a line with a date must have exactly one address", options[0].quoted())
 	}
-	if len(entries) == 0 || (len(entries) == 1 && entries[0].name == "") {
-		// A date in this comment is allowed here so that verify can read archived rosters. Check rejects it
-		// for nodes.
-		return nil
-	}
-	return checkComment(l.comment)
+	return nil
 }
 
 func (l *line) setOption(o option) (err error) {
@@ -59,9 +58,6 @@ func (l *line) setOption(o option) (err error) {
 	case "until":
 		l.until, err = o.date()
 	case "quorum":
-		if l.quorum > 0 {
-			return fmt.Errorf("%s: put each quorum on its own line", o.quoted())
-		}
 		l.quorum, err = input.Int(o.value, 1, MaxQuorum)
 	default:
 		return fmt.Errorf("%s: want an address, from=, until= or quorum=", quoteWord(o.name+"="+o.value))
@@ -200,6 +196,8 @@ func runsOf(text, set string) []string {
 type option struct{ name, value string }
 
 func (o option) quoted() string { return quote(o.name + "=" + o.value) }
+
+func (o option) hasSameName(other option) bool { return strings.EqualFold(o.name, other.name) }
 
 // cutOptions extracts the options from a line. Because a time may contain spaces, a value extends to the next
 // option or to the Z that ends a time. Otherwise the zone in "until=2026-12-23 17:40 CET" would be accepted

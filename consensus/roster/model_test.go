@@ -30,15 +30,27 @@ func randomModel(random *rand.Rand) model {
 		}
 		return day(1 + random.IntN(lastDay))
 	}
-	members := make([]roster.MemberLine, 1+random.IntN(24))
-	for i := range members {
-		members[i] = roster.MemberLine{Address: address(random.IntN(8)), From: date(), Until: date()}
+	var members []roster.MemberLine
+	for range 1 + random.IntN(24) {
+		line := roster.MemberLine{Address: address(random.IntN(8)), From: date(), Until: date()}
+		overlaps := func(other roster.MemberLine) bool {
+			return other.Address == line.Address && !endsBefore(line, other) && !endsBefore(other, line)
+		}
+		if !slices.ContainsFunc(members, overlaps) {
+			members = append(members, line)
+		}
 	}
 	quorums := []roster.QuorumLine{{Count: 1 + random.IntN(3)}}
 	for n := 1 + random.IntN(lastDay); n <= lastDay; n += 1 + random.IntN(8) {
 		quorums = append(quorums, roster.QuorumLine{Count: 1 + random.IntN(3), From: day(n)})
 	}
 	return model{members: members, quorums: quorums[:random.IntN(len(quorums)+1)]}
+}
+
+// endsBefore reports whether all of a's dates are at or before all of b's.
+func endsBefore(a, b roster.MemberLine) bool {
+	isBeforeB := func(date time.Time) bool { return !date.After(b.From) && (b.Until.IsZero() || !date.After(b.Until)) }
+	return !a.Until.IsZero() && isBeforeB(a.From) && isBeforeB(a.Until)
 }
 
 func (m model) at(start time.Time) roster.Term {
@@ -150,6 +162,7 @@ func TestDigestsMatchOnlyWhileAllRoundsAgree(t *testing.T) {
 		t.Helper()
 		r := parse(t, m.write(random))
 		donor := randomModel(random)
+		donor.members[0].Address = address(8) // m has no line that could overlap
 		for _, other := range []model{
 			m,
 			{members: m.members, quorums: donor.quorums},

@@ -2,6 +2,7 @@ package roster
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,20 +11,32 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// maxAddresses is the maximum number of addresses in a roster.
-const maxAddresses = 100_000
+// Limits on a roster's size.
+const (
+	maxAddresses = 4096 // an address counts once for each line that has it
+	maxDates     = 1000
+)
 
-// Parse parses a roster. quorum applies to all rounds unless the roster sets its own. With 0, no price verifies
-// unless it does. Errors include the line number and quote the offending word, unless it may be a secret.
+// Parse parses a roster. Errors include the line number and quote the offending word, unless it may be a secret.
+//
+// quorum applies to all rounds unless the roster sets its own. Pass 0 if the user hasn't stated one. The quorum is
+// then 3, and a roster that ever has more than four members fails with [ErrNoQuorum].
 func Parse(in io.Reader, quorum int) (*Roster, error) {
 	var p parser
 	if err := p.read(in, func(line) {}); err != nil {
 		return nil, err
 	}
-	return newRoster(p.members, p.quorums, quorum), nil
+	r := newRoster(p.members, p.quorums, cmp.Or(quorum, DefaultQuorum))
+	if quorum == 0 && len(p.quorums) == 0 {
+		if err := CheckDefaultQuorum(r.mostMembers()); err != nil {
+			return nil, fmt.Errorf("%w: state the network's quorum, for example in a quorum= line", err)
+		}
+	}
+	return r, nil
 }
 
 // parser collects the lines of a roster.
@@ -50,7 +63,13 @@ func (p *parser) read(in io.Reader, visit func(line)) error {
 	if len(p.members) == 0 {
 		return errors.New("the roster has no addresses")
 	}
+	if len(datesOf(p.members, p.quorums)) > maxDates {
+		return fmt.Errorf("more than %d different dates", maxDates)
+	}
 	if err := p.names.err(); err != nil && !p.header.hasName {
+		return err
+	}
+	if err := checkOverlaps(p.members); err != nil {
 		return err
 	}
 	slices.SortStableFunc(p.quorums, func(a, b QuorumLine) int { return a.From.Compare(b.From) })
@@ -87,6 +106,30 @@ func (p *parser) add(l line) error {
 	}
 	if len(p.members) > maxAddresses {
 		return fmt.Errorf("more than %d addresses", maxAddresses)
+	}
+	return nil
+}
+
+// checkOverlaps rejects a date that falls inside another line for the same address. Otherwise an operator who revokes a
+// key by adding a line, instead of editing the existing one, would leave it trusted.
+func checkOverlaps(lines []MemberLine) error {
+	const problem = "line %d: %s= has no effect, because line %d lists the same address for that time: keep one of the lines"
+	byAddress := map[signing.Address][]MemberLine{}
+	for _, l := range lines {
+		byAddress[l.Address] = append(byAddress[l.Address], l)
+	}
+	for _, l := range lines {
+		if !l.appliesAt(l.From) { // a canceled membership
+			continue
+		}
+		for _, other := range byAddress[l.Address] {
+			switch {
+			case other.spans(l.Until):
+				return fmt.Errorf(problem, l.Line, "until", other.Line)
+			case other.spans(l.From):
+				return fmt.Errorf(problem, l.Line, "from", other.Line)
+			}
+		}
 	}
 	return nil
 }
@@ -217,7 +260,7 @@ func isSeparator(c rune) bool {
 
 // Normalize converts a roster to the canonical form, which a program can edit line by line: UTF-8 with LF
 // line endings, one address per line, times in RFC 3339, and names in # comments. It preserves comments and
-// leaves lines that are already canonical unchanged. It returns the same errors as Parse.
+// leaves lines that are already canonical unchanged. It returns the same errors as Parse with a stated quorum.
 func Normalize(in io.Reader) (string, error) {
 	var p parser
 	var text strings.Builder

@@ -67,7 +67,7 @@ func TestEquivalentTextsGiveSamePeriods(t *testing.T) {
 		"<1> from=2000-01-02T00:00Z",
 		"<1> from=2000-01-02T05:30+05:30",
 		"<1> from=2000-01-01T23:59:59.001Z",
-		"<1> from=(2)\n<2> from=(3) until=(3)\n<3> from=(4) until=(1)",
+		"<1> from=(2)\n<1> from=(3) until=(3)\n<3> from=(4) until=(1)",
 	} {
 		if got := parse(t, text).Periods(); !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: Periods = %v, want %v", text, got, want)
@@ -109,6 +109,14 @@ func invalidRosters() map[string]string {
 		"<1>\nuntil=(2)":                 `line 2: "until=(2)"`,
 		`<1> "Node #1" until=(2)`:        `"until=(2)" is in the comment`,
 		"<1>,<2> # until=(2)":            "is in the comment",
+		"<1>\n<2> # node2 until=(3)":     `line 2: "until=(3)" is in the comment`,
+		"<1> # a until=2000-01-03":       "is in the comment",
+		"<1>\nquorum=1 # from=(2)":       "is in the comment",
+		"<1> until=(2) until=(3)":        "already has until=",
+		"<1> from=(3) FROM=(2)":          "already has from=",
+		"<1>\n<1> until=(2)":             "line 2: until= has no effect, because line 1",
+		"<1> until=(2)\n<1> until=(3)":   "line 1: until= has no effect, because line 2",
+		"<1> from=(3)\n<1> from=(2)":     "line 1: from= has no effect, because line 2",
 		"address,name,until\n<1>,a,":     `unknown column "until"`,
 		"Status;Address\nok;<1>":         `"Status"`,
 		"address_old\n<1>":               `"address_old"`,
@@ -133,13 +141,21 @@ func invalidRosters() map[string]string {
 	}
 }
 
+func datedLines(count int) (text string) {
+	for n := range count {
+		text += address(n).String() + " from=" + day(n).Format(time.RFC3339) + "\n"
+	}
+	return text
+}
+
 func TestParseExplainsInvalidRosters(t *testing.T) {
 	t.Parallel()
 	tests := invalidRosters()
 	tests["<1>\n#"+strings.Repeat("-", 64<<10)] = "line 2: longer than"
 	tests["<1>"+strings.Repeat("\n", 100_001)] = "more than 100000 lines"
 	tests[strings.Repeat("#"+strings.Repeat("-", 60<<10)+"\n", 550)] = "32 MiB"
-	tests[strings.Repeat(strings.Repeat("<1>,", 1000)+"\n", 101)] = "more than 100000 addresses"
+	tests[strings.Repeat(strings.Repeat("<1>,", 1000)+"\n", 101)] = "more than 4096 addresses"
+	tests[datedLines(1001)] = "more than 1000 different dates"
 	for text, want := range tests {
 		_, err := roster.Parse(strings.NewReader(expand(text)), 1)
 		if !strings.Contains(fmt.Sprint(err), expand(want)) {
@@ -184,12 +200,6 @@ func TestCheckRejectsUnreachableQuorumAndExcessSize(t *testing.T) {
 		}
 		return text
 	}
-	dates := func(count int) (text string) {
-		for n := range count {
-			text += "<1> from=" + day(n).Format(time.RFC3339) + "\n"
-		}
-		return text
-	}
 	const valid = "<nil>"
 	for text, want := range map[string]string{
 		"<1> from=(2)":                     valid,
@@ -199,15 +209,11 @@ func TestCheckRejectsUnreachableQuorumAndExcessSize(t *testing.T) {
 		"<1> until=(3)":                    `from (3).*quorum\D*1\b.*\b0 members`,
 		"<1> until=(3)\n<2> from=(4)":      "from (3)",
 		"<1>\nquorum=1\nquorum=2 from=(4)": "from (4)",
-		"<1>\n<2> # node2 until=(3)":       `line 2: "until=(3)".*comment`,
-		"<1> # a until=2000-01-03":         "is in the comment",
 		"<1> # gets an until= on (3)":      valid,
 		members(1024):                      valid,
 		members(1025):                      "1025 .*members",
-		dates(1000):                        valid,
-		dates(1001):                        "1001 dates",
+		datedLines(1000):                   valid,
 		strings.Repeat("<1>\n", 4096):      valid,
-		strings.Repeat("<1>\n", 4097):      "4097 member lines",
 	} {
 		err := parse(t, text).Check(day(2))
 		if !regexp.MustCompile(expand(want)).MatchString(fmt.Sprint(err)) {

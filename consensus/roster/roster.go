@@ -69,8 +69,8 @@ func (t Term) Satisfies(other Term) bool {
 	return t.Quorum-len(t.Without(other)) >= other.Quorum
 }
 
-// MemberLine is a roster line that lists an address. An address may have several lines, and is a member
-// whenever any of them applies.
+// MemberLine is a roster line that lists an address. An address may have several lines that don't overlap,
+// and is a member whenever any of them applies.
 type MemberLine struct {
 	Address signing.Address
 	From    time.Time // applies to rounds that start at or after this time; zero means always
@@ -89,6 +89,9 @@ func (m *MemberLine) appliesAt(start time.Time) bool {
 	hasEnded := !m.Until.IsZero() && !start.Before(m.Until)
 	return !start.Before(m.From) && !hasEnded
 }
+
+// spans reports whether the line applies both before and after a date. It is false for the zero time.
+func (m *MemberLine) spans(date time.Time) bool { return date.After(m.From) && m.appliesAt(date) }
 
 // QuorumLine is a roster line that sets the quorum. It applies until the From of the next QuorumLine.
 type QuorumLine struct {
@@ -111,10 +114,6 @@ type Roster struct {
 	terms   *lru.Cache[int, Term] // keyed by the number of dates that have passed; at most maxTerms entries
 	periods func() []Period       // computed on first use
 }
-
-// SafeQuorum returns two thirds of members, plus one. Any two such quorums share an honest member, provided
-// that fewer than a third of the members are faulty.
-func SafeQuorum(members int) int { return 2*members/3 + 1 }
 
 // Plain returns the roster for a list of addresses without dates. It has a single period with no digest, and
 // no lines. An empty list means an open network. members must be sorted and unique, and is not copied.
@@ -236,7 +235,7 @@ type Period struct {
 }
 
 // Periods returns all periods, earliest first. There is at least one. The result is shared, so callers must
-// not modify it. The first call takes time and memory proportional to dates times lines, both of which Check
+// not modify it. The first call takes time and memory proportional to dates times lines, both of which Parse
 // limits.
 func (r *Roster) Periods() []Period {
 	if !r.Dated() {
@@ -286,25 +285,12 @@ func chainDigest(before signing.Digest, from time.Time, term Term) signing.Diges
 	return signing.Digest(crypto.Keccak256Hash(data))
 }
 
-// Limits on a roster used by nodes.
-const (
-	maxMembers   = 1024 // current and future members
-	maxNodeLines = 4096
-	maxDates     = 1000
-)
+// maxMembers is the maximum number of current and future members in a roster that nodes use.
+const maxMembers = 1024
 
 // Check returns an error if nodes can't use the roster from now on. Past periods need not be able to reach
 // their quorum. If the only problem is that a current or future period can't, the error wraps global.ErrQuorum.
 func (r *Roster) Check(now time.Time) error {
-	if len(r.members) > maxNodeLines || len(r.dates) > maxDates {
-		return fmt.Errorf("too large: %d member lines and %d dates, want at most %d and %d",
-			len(r.members), len(r.dates), maxNodeLines, maxDates)
-	}
-	for _, member := range r.members {
-		if err := checkComment(member.Comment); err != nil {
-			return fmt.Errorf("line %d: %w", member.Line, err)
-		}
-	}
 	periods := r.PeriodsFrom(now)
 	if members := len(periods[0].PresentAndComing); members > maxMembers {
 		return fmt.Errorf("%d current and future members, want at most %d", members, maxMembers)

@@ -79,12 +79,19 @@ type Config struct {
 	Roster *roster.Roster
 	// Feeds is the content of FeedsFile, or nil. It is opaque: pass it on as source.Config.Feeds.
 	Feeds *feeds.File
-	// IgnoredRosterFile is the value of GP_ROSTERFILE if it was overridden by a different member list in
-	// GP_SIGNERS.
-	IgnoredRosterFile string
 
 	values   []Setting // the effective settings, for Values
 	warnings []string
+
+	isQuorumUnstated bool // MinimumSignerCount was filled in with its default
+}
+
+// StatedQuorum returns MinimumSignerCount, or 0 if that is only the default. Pass it to [roster.Open].
+func (c Config) StatedQuorum() int {
+	if c.isQuorumUnstated && c.MinimumSignerCount == roster.DefaultQuorum {
+		return 0
+	}
+	return c.MinimumSignerCount
 }
 
 // Warnings returns a message for each setting or list item that is valid, but ignored or unsafe. Each message names

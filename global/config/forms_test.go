@@ -89,6 +89,9 @@ func TestEmptyVariableCountsAsUnset(t *testing.T) {
 			delete(env, name)
 			unset := loadRelay(t, env)
 			for _, empty := range []string{"", " \r"} {
+				if empty != "" && (name == "GP_SIGNERS" || name == "GP_ROSTERFILE") { // see TestBlankRosterSettingIsNotUnset
+					continue
+				}
 				if got := loadWith(t, env, name, empty); !got.equal(unset) {
 					t.Errorf("%s=%q loads differently (error: %v) than when unset (error: %v)",
 						name, empty, got.err, unset.err)
@@ -144,7 +147,7 @@ func TestPastedSecretsStayHidden(t *testing.T) {
 
 func TestLoadRejectsASecretThatIsOnlyANewline(t *testing.T) {
 	t.Setenv("HOME", home)
-	for _, name := range []string{"GP_NETWORKKEY", "GP_PRIVATEKEY", "GP_SIGNERS", "GP_DATABASEURL"} {
+	for _, name := range []string{"GP_NETWORKKEY", "GP_PRIVATEKEY", "GP_DATABASEURL"} {
 		if _, err := load(t, map[string]string{name: "\n"}); !isSingleError(err, name, "only a newline") {
 			t.Errorf("%s: got %v, want one error that it is only a newline", name, err)
 		}
@@ -153,13 +156,8 @@ func TestLoadRejectsASecretThatIsOnlyANewline(t *testing.T) {
 
 func TestParseRejectsANewlineThatWouldOpenTheNetwork(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"GP_NETWORKKEY", "GP_SIGNERS", "GP_ROSTERFILE"} {
-		if _, err := config.Parse(map[string]string{name: "\n"}); !isSingleError(err, name, "only a newline") {
-			t.Errorf("%s: got %v, want one error that it is only a newline", name, err)
-		}
-	}
-	if _, err := config.Parse(map[string]string{"GP_ROSTERFILE": "roster.txt", "GP_SIGNERS": "\n", "GP_NETWORKKEY": "\n"}); err != nil {
-		t.Errorf("with a roster: got %v, want no error", err)
+	if _, err := config.Parse(map[string]string{"GP_NETWORKKEY": "\n"}); !isSingleError(err, "GP_NETWORKKEY", "only a newline") {
+		t.Errorf("got %v, want one error that GP_NETWORKKEY is only a newline", err)
 	}
 }
 
@@ -230,7 +228,7 @@ func TestPrintedValuesLoadToTheSameConfig(t *testing.T) {
 		{"GP_APIORIGINS", `https://[a-zA-Z]{1,5}(:443)?/?`},
 	}
 	rapid.Check(t, func(r *rapid.T) {
-		env := map[string]string{}
+		env := map[string]string{"GP_MINIMUMSIGNERCOUNT": "3"} // a Config records whether the quorum was stated
 		for _, form := range forms {
 			env[form.name] = rapid.StringMatching(` ?(`+form.pattern+`\n?)?`).Draw(r, form.name)
 		}

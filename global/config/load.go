@@ -113,6 +113,7 @@ func (p *parser) parseConfig(r *raw) Config {
 		Signers:            signers,
 		AllowedPeers:       parseList(p, &r.AllowedPeers, parsePeerID),
 		MinimumSignerCount: parseOne(p, &r.MinimumSignerCount, countUpTo(roster.MaxQuorum)),
+		isQuorumUnstated:   r.MinimumSignerCount.isDefault,
 		PrivateKey:         parseOne(p, &r.PrivateKey, parsePrivateKey),
 		KeyFile:            p.parseUntrimmed(&r.KeyFile, input.Path),
 		KeyPasswordFile:    p.parseUntrimmed(&r.KeyPassword_File, input.Path),
@@ -149,7 +150,7 @@ func (p *parser) parseConfig(r *raw) Config {
 // checkMissing reports variables that are empty but must not be treated as unset.
 func (p *parser) checkMissing(r *raw) {
 	p.require(&r.DataDir, "this user has no home directory: want an absolute path")
-	p.rejectLoneNewline(&r.NetworkKey, &r.Signers, &r.PrivateKey, &r.RemoteKey, &r.DatabaseURL)
+	p.rejectLoneNewline(&r.PrivateKey, &r.RemoteKey, &r.DatabaseURL)
 }
 
 // rejectLoneNewline reports variables that contain only a newline. An env file never yields one, but
@@ -166,9 +167,9 @@ func (p *parser) rejectLoneNewline(variables ...*variable) {
 // checkRelations checks the settings against each other. An invalid setting is zero at this point, so it does
 // not cause a second error.
 func (p *parser) checkRelations(r *raw, c *Config) {
-	if n := len(c.Signers); n > 0 && c.MinimumSignerCount > n {
-		p.reject(&r.MinimumSignerCount, fmt.Errorf("want at most %d, the number of members in GP_SIGNERS", n))
-	}
+	p.rejectBlank(&r.Signers, &r.RosterFile)
+	p.rejectLoneNewline(&r.NetworkKey)
+	p.checkListQuorum(r, c)
 	if n := len(c.Sources); n > 0 && c.MinimumSources > n {
 		const want = "want at most %d, the number of sources in GP_SOURCES (%s)"
 		p.reject(&r.MinimumSources, fmt.Errorf(want, n, strings.Join(c.Sources, ",")))
@@ -229,9 +230,6 @@ func Parse(settings map[string]string) (Config, error) {
 	}
 	r.fillDefaults()
 	c := p.parseConfig(&r)
-	if len(c.Signers) == 0 && c.SignersFile == "" { // anyone could sign
-		p.rejectLoneNewline(&r.NetworkKey, &r.Signers, &r.RosterFile)
-	}
 	p.checkRelations(&r, &c)
 	c.warnings = p.warnings
 	return c, p.err()

@@ -45,7 +45,7 @@ type Relay struct {
 	// SignersFile is the roster file named by GP_SIGNERS or GP_ROSTERFILE, if any. If it is set, the relay
 	// pushes only prices that are also valid under that roster.
 	SignersFile string
-	// MinimumSignerCount is the quorum for that roster, unless the file sets one.
+	// MinimumSignerCount is the stated quorum for that roster, or 0. The file's own quorum overrides it.
 	MinimumSignerCount int
 
 	// AllPairs makes the relay warn if the nodes sign a pair that is not in Pairs. LoadRelay sets it unless the
@@ -111,7 +111,7 @@ func (p *parser) relay(r *rawRelay, node *Config) Relay {
 		KeyPasswordFile:    p.parseUntrimmed(&r.RelayKeyPassword_File, input.Path),
 		RemoteKey:          remoteKey,
 		SignersFile:        node.SignersFile,
-		MinimumSignerCount: node.MinimumSignerCount,
+		MinimumSignerCount: node.StatedQuorum(),
 	}
 }
 

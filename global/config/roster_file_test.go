@@ -2,6 +2,7 @@ package config_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,38 +11,37 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
-// If a script has edited the list in GP_SIGNERS of an 'org new' directory, that list applies. In all other cases
-// GP_ROSTERFILE does.
-func TestRosterFileYieldsOnlyToAnEditedSignerList(t *testing.T) {
+// In a directory from 'org new', either the list or the file may have been edited to remove a stolen key.
+func TestSignerListMustMatchAPeriodOfTheRosterFile(t *testing.T) {
 	const third = "0x90F79bf6EB2c4f870365E785982E1f101E93b906"
 	path := filepath.Join(t.TempDir(), "roster.txt")
 	if err := os.WriteFile(path, []byte(anvil+"\n"+anvil2+" until=2020-01-01T00:00:00Z\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("GP_ROSTERFILE", path)
-	for name, test := range map[string]struct {
-		signers, quorum, file string
-		members               int
-	}{
-		"unset":            {"", "1", path, 1},
-		"another path":     {"elsewhere/roster.txt", "1", path, 1},
-		"the founders":     {anvil + "," + anvil2, "1", path, 1},
-		"a member removed": {anvil2, "1", "", 1},
-		"a member added":   {anvil + "," + anvil2 + "," + third, "3", "", 3},
+	t.Setenv("GP_MINIMUMSIGNERCOUNT", "1")
+	for signers, conflicts := range map[string]bool{
+		"":                                 false,
+		"elsewhere/roster.txt":             false,
+		anvil + "," + anvil2:               false,
+		anvil2:                             true,
+		anvil + "," + anvil2 + "," + third: true,
 	} {
-		t.Setenv("GP_SIGNERS", test.signers)
-		t.Setenv("GP_MINIMUMSIGNERCOUNT", test.quorum)
+		t.Setenv("GP_SIGNERS", signers)
 		c, err := config.Load()
-		if err != nil || c.SignersFile != test.file || len(c.Signers) != test.members {
-			t.Errorf("%s: got file %q and members %v (error: %v), want %q and %d members",
-				name, c.SignersFile, c.Signers, err, test.file, test.members)
-		}
-		if warns := c.IgnoredRosterFile == path; warns != (test.file == "") {
-			t.Errorf("%s: IgnoredRosterFile = %q, want it set: %t", name, c.IgnoredRosterFile, test.file == "")
-		}
-		if warns := strings.Contains(strings.Join(c.Warnings(), ""), path); warns != (test.file == "") {
-			t.Errorf("%s: got the warnings %q, want one about the roster file: %t", name, c.Warnings(), test.file == "")
-		}
+		checkRosterChoice(t, signers, c, err, path, conflicts)
+	}
+}
+
+// checkRosterChoice checks that Load used the file, whose only member is anvil, or else said how to resolve the conflict.
+func checkRosterChoice(t *testing.T, signers string, c config.Config, err error, file string, conflicts bool) {
+	t.Helper()
+	if fix := "set GP_SIGNERS=" + file; conflicts && !strings.Contains(fmt.Sprint(err), fix) {
+		t.Errorf("GP_SIGNERS=%s: got the error %v, want one with %q", signers, err, fix)
+	}
+	if !conflicts && (err != nil || c.SignersFile != file || fmt.Sprint(c.Signers) != "["+anvil+"]") {
+		t.Errorf("GP_SIGNERS=%s: got file %q and members %v (error: %v), want %q and %s",
+			signers, c.SignersFile, c.Signers, err, file, anvil)
 	}
 }
 
@@ -65,17 +65,47 @@ func TestRosterFileOverridesASignersFile(t *testing.T) {
 		"symlink.txt":                     false,
 		filepath.Join(dir, "missing.txt"): false, // as in the containers after 'org change'
 	} {
-		c := mustLoad(t, map[string]string{
-			"GP_SIGNERS": signers, "GP_ROSTERFILE": inForce, "GP_MINIMUMSIGNERCOUNT": "1",
-		})
-		if c.SignersFile != inForce || c.Signers[0].String() != anvil || c.IgnoredRosterFile != "" {
-			t.Errorf("%s: got file %q, members %v and ignored file %q, want %q, %s and none",
-				signers, c.SignersFile, c.Signers, c.IgnoredRosterFile, inForce, anvil)
+		t.Setenv("GP_SIGNERS", signers)
+		t.Setenv("GP_ROSTERFILE", inForce)
+		t.Setenv("GP_MINIMUMSIGNERCOUNT", "1")
+		c, err := config.Load()
+		checkRosterChoice(t, signers, c, err, inForce, conflicts)
+	}
+}
+
+func TestSevenMembersNeedAStatedQuorum(t *testing.T) {
+	var members []string
+	for n := range 7 {
+		members = append(members, fmt.Sprintf("0x%040d", n+1))
+	}
+	path := filepath.Join(t.TempDir(), "roster.txt")
+	if err := os.WriteFile(path, []byte(strings.Join(members, "\n")+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, signers := range []string{strings.Join(members, ","), path} {
+		t.Setenv("GP_SIGNERS", signers)
+		t.Setenv("GP_MINIMUMSIGNERCOUNT", "")
+		_, err := config.Load()
+		if text := fmt.Sprint(err); !strings.Contains(text, "safe quorum is 5") || !strings.Contains(text, "GP_MINIMUMSIGNERCOUNT") {
+			t.Errorf("GP_SIGNERS=%s: got the error %v, want one that names the setting and the quorum 5", signers, err)
 		}
-		text := strings.Join(c.Warnings(), "\n")
-		namesBoth := strings.Contains(text, signers) && strings.Contains(text, inForce)
-		if conflicts && !namesBoth || !conflicts && text != "" {
-			t.Errorf("%s: got the warnings %q, want one that names both files: %t", signers, text, conflicts)
+		t.Setenv("GP_MINIMUMSIGNERCOUNT", "3")
+		if c, err := config.Load(); err != nil || c.StatedQuorum() != 3 {
+			t.Errorf("GP_SIGNERS=%s: got the quorum %d (error: %v), want the stated 3", signers, c.StatedQuorum(), err)
 		}
+	}
+}
+
+func TestBlankRosterSettingIsNotUnset(t *testing.T) {
+	for _, name := range []string{"GP_SIGNERS", "GP_ROSTERFILE"} {
+		for _, blank := range []string{" ", "\t", "\r", "\n", "\u00a0"} {
+			_, parseErr := config.Parse(map[string]string{name: blank})
+			t.Setenv(name, blank)
+			_, loadErr := config.Load()
+			if !strings.Contains(fmt.Sprint(parseErr), name) || !strings.Contains(fmt.Sprint(loadErr), name) {
+				t.Errorf("%s=%q: got the errors %v and %v, want both to name the setting", name, blank, parseErr, loadErr)
+			}
+		}
+		t.Setenv(name, "")
 	}
 }

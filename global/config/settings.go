@@ -24,10 +24,10 @@ type raw struct {
 	ExternalAddr       variable `desc:"Comma-separated multiaddrs to announce to peers instead of the listen addresses. Set it behind NAT or in a container."`
 	Network            variable `defaultValue:"gossip-price" tags:"public" desc:"Network name, which is part of every signature."`
 	NetworkKey         variable `secret:"true" desc:"Pre-shared key (64 hex digits) that peers need in order to connect."`
-	Signers            variable `tags:"compared" desc:"The roster: the path of a roster file, or comma-separated member addresses. Without a roster, anyone can sign."`
-	RosterFile         variable `desc:"Path of the roster file, set by the files that 'org new' generates. It overrides GP_SIGNERS, unless GP_SIGNERS lists addresses that match no period in the file."`
+	Signers            variable `tags:"compared" desc:"The roster: the path of a roster file, or comma-separated member addresses. Without a roster, any peer can sign, so a node without GP_NETWORKKEY or GP_ALLOWEDPEERS talks only to loopback and private addresses."`
+	RosterFile         variable `desc:"Path of the roster file, set by the files that 'org new' generates. It overrides GP_SIGNERS, which must not contradict it."`
 	AllowedPeers       variable `tags:"public" desc:"Comma-separated peer IDs that may connect in addition to members and bootstrap nodes."`
-	MinimumSignerCount variable `defaultValue:"3" tags:"compared" desc:"The quorum: how many members must sign a price, at most 31. Ignored if the roster file sets a quorum."`
+	MinimumSignerCount variable `defaultValue:"3" tags:"compared" desc:"The quorum: how many members must sign a price, at most 31. The default applies only to up to four members. A quorum in the roster file overrides it."`
 	PrivateKey         variable `secret:"true" desc:"The node's secp256k1 private key (64 hex digits), used both for signing and as its peer identity."`
 	KeyFile            variable `desc:"Path of a file or pipe containing the private key. If no key is set, the node uses node.key in GP_DATADIR, generating it on first start."`
 	KeyPassword_File   variable `desc:"Path of a file or pipe containing the password of an encrypted key file (see docs/guides/keys.md)."` //nolint:staticcheck // the field's name is the variable's name
@@ -115,6 +115,7 @@ type variable struct {
 	text      string // the trimmed value or the default; empty if unset
 	untrimmed string // the value exactly as it is in the environment
 	file      string // the path of the secret file, if the value came from one
+	isDefault bool   // nobody set the variable
 }
 
 // Decode implements envconfig.Decoder.
@@ -128,6 +129,7 @@ func (v *variable) setDefault(value string) {
 	if v.text == "" && value != "" {
 		v.text = value
 		v.untrimmed = value
+		v.isDefault = true
 	}
 }
 

@@ -42,10 +42,30 @@ func (p *parser) addresses(v *variable) []signing.Address {
 	return distinct(p, v, parseOne(p, v, parse))
 }
 
+// rejectBlank reports roster settings that contain only white space. That is what a template leaves of a missing
+// value, and treating it as unset would let any peer sign.
+func (p *parser) rejectBlank(variables ...*variable) {
+	for _, v := range variables {
+		if v.untrimmed != "" {
+			p.require(v, "contains only white space, as if its value is missing: set a value or unset the variable")
+		}
+	}
+}
+
+// checkListQuorum checks the quorum against a list of members.
+func (p *parser) checkListQuorum(r *raw, c *Config) {
+	members := len(c.Signers)
+	if members > 0 && c.MinimumSignerCount > members {
+		p.reject(&r.MinimumSignerCount, fmt.Errorf("want at most %d, the number of members in GP_SIGNERS", members))
+	}
+	isListInEffect := c.SignersFile == ""
+	if err := roster.CheckDefaultQuorum(members); err != nil && isListInEffect && r.MinimumSignerCount.isDefault {
+		p.problems = append(p.problems, fmt.Sprintf("GP_SIGNERS: %v: set GP_MINIMUMSIGNERCOUNT on every node", err))
+	}
+}
+
 // readRoster sets Roster and Signers from the roster file, if one is configured.
 func (p *parser) readRoster(r *raw, c *Config) {
-	now := time.Now()
-	p.chooseRoster(r, c, now)
 	if c.SignersFile == "" {
 		return
 	}
@@ -55,42 +75,38 @@ func (p *parser) readRoster(r *raw, c *Config) {
 		v = &r.RosterFile
 		wantFile = "file not found: want a roster file"
 	}
-	file, err := roster.Open(c.SignersFile, c.MinimumSignerCount, now)
+	now := time.Now()
+	file, err := roster.Open(c.SignersFile, c.StatedQuorum(), now)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENAMETOOLONG):
 		p.reject(v, errors.New(wantFile))
+	case errors.Is(err, roster.ErrNoQuorum):
+		p.problems = append(p.problems, fmt.Sprintf("%s: %v, or in GP_MINIMUMSIGNERCOUNT. If prices were signed with "+
+			"a quorum of 3, keep them valid with two lines: quorum=3 and quorum=N from=TIME", v.name, err))
 	case err != nil:
 		p.problems = append(p.problems, fmt.Sprintf("%s: %v", v.name, err)) // err includes the path
 	default:
 		c.Roster = file.Current()
+		p.rejectContradictions(r, c)
 		c.Signers = slices.Clone(c.Roster.At(now).Members)
-		quorum := c.Roster.At(now).Quorum
-		// 'org change' leaves an earlier quorum in network.env.
-		isSetting := func(line roster.QuorumLine) bool { return line.Count == c.MinimumSignerCount }
-		isSet := input.Trim(os.Getenv(r.MinimumSignerCount.name)) != ""
-		if isSet && c.MinimumSignerCount > quorum && !slices.ContainsFunc(c.Roster.QuorumLines(), isSetting) {
-			p.warnf("GP_MINIMUMSIGNERCOUNT=%d is ignored because %s sets the quorum to %d. Remove the setting, "+
-				"or raise the quorum with 'gossip-price org change --quorum'", c.MinimumSignerCount, c.SignersFile, quorum)
-		}
-		r.MinimumSignerCount.text = strconv.Itoa(quorum) // for display
+		r.MinimumSignerCount.text = strconv.Itoa(c.Roster.At(now).Quorum) // for display
 	}
 }
 
-// chooseRoster decides between GP_SIGNERS and GP_ROSTERFILE, and warns if they conflict. The files that 'org
-// new' generates set both. GP_ROSTERFILE wins unless the list in GP_SIGNERS has been edited, because the edit
-// may be there to remove a stolen key.
-func (p *parser) chooseRoster(r *raw, c *Config, now time.Time) {
-	signers, rosterFile := r.Signers.text, r.RosterFile.text
-	switch {
-	case signers == "" || rosterFile == "":
-	case len(c.Signers) > 0 && matchesNoPeriod(c.Signers, rosterFile, now):
-		c.IgnoredRosterFile = rosterFile
-		c.SignersFile = ""
-		p.warnf("GP_ROSTERFILE is ignored because GP_SIGNERS lists different members. "+
-			"To use the file, set GP_SIGNERS=%s", rosterFile)
-	case !roster.IsList(signers) && areDifferentFiles(signers, rosterFile):
-		p.warnf("GP_SIGNERS and GP_ROSTERFILE name different files: using %s and ignoring %s. "+
-			"Set both to the same file, or unset one of them", rosterFile, signers)
+// rejectContradictions reports settings that the roster file would override against the operator's intent. The files
+// that 'org new' generates set both GP_SIGNERS and GP_ROSTERFILE. If they differ, either may have been edited to remove
+// a stolen key, so neither can win.
+func (p *parser) rejectContradictions(r *raw, c *Config) {
+	list := slices.SortedFunc(slices.Values(c.Signers), signing.Address.Compare)
+	hasList := func(period roster.Period) bool { return slices.Equal(period.Members, list) }
+	listDiffers := len(list) > 0 && !slices.ContainsFunc(c.Roster.Periods(), hasList)
+	if listDiffers || areDifferentFiles(r.Signers.text, r.RosterFile.text) {
+		p.problems = append(p.problems, fmt.Sprintf("GP_SIGNERS and GP_ROSTERFILE are different rosters: "+
+			"put the right members in %[1]s, and set GP_SIGNERS=%[1]s", c.SignersFile))
+	}
+	if err := c.Roster.CheckOverride(c.StatedQuorum()); err != nil {
+		p.reject(&r.MinimumSignerCount, fmt.Errorf("%w: remove the setting, or raise the quorum in %s with "+
+			"'gossip-price org change --quorum'", err, c.SignersFile))
 	}
 }
 
@@ -101,17 +117,4 @@ func areDifferentFiles(a, b string) bool {
 	infoA, errA := os.Stat(a)
 	infoB, errB := os.Stat(b)
 	return errA == nil && errB == nil && !os.SameFile(infoA, infoB)
-}
-
-// matchesNoPeriod reports whether the roster file is valid and none of its periods has exactly the listed
-// members.
-func matchesNoPeriod(list []signing.Address, path string, now time.Time) bool {
-	const anyQuorum = 1 // the list's quorum may exceed the number of members in the file
-	file, err := roster.Open(path, anyQuorum, now)
-	if err != nil {
-		return false
-	}
-	list = slices.SortedFunc(slices.Values(list), signing.Address.Compare)
-	hasList := func(period roster.Period) bool { return slices.Equal(period.Members, list) }
-	return !slices.ContainsFunc(file.Current().Periods(), hasList)
 }

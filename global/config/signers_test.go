@@ -24,7 +24,7 @@ func writeRoster(t *testing.T, text string) {
 func TestSignersCanNameARosterFile(t *testing.T) {
 	t.Setenv("HOME", home)
 	const members = anvil + "\n" + anvil2 + " until=2020-01-01T00:00Z\n"
-	for text, minimum := range map[string]string{members: "1", members + "quorum=1\n": "31"} {
+	for text, minimum := range map[string]string{members: "1", members + "quorum=1\n": ""} {
 		writeRoster(t, text)
 		c := mustLoad(t, map[string]string{"GP_SIGNERS": " roster.txt ", "GP_MINIMUMSIGNERCOUNT": minimum})
 		past := c.Roster.At(time.Unix(0, 0))
@@ -35,7 +35,7 @@ func TestSignersCanNameARosterFile(t *testing.T) {
 			t.Errorf("%q: the roster in 1970 is %v, want 2 members and quorum 1", text, past)
 		}
 	}
-	for _, list := range []string{"", " ", " " + anvil} {
+	for _, list := range []string{"", " " + anvil} {
 		c := mustLoad(t, map[string]string{"GP_SIGNERS": list, "GP_MINIMUMSIGNERCOUNT": "1"})
 		if c.SignersFile != "" || c.Roster != nil {
 			t.Errorf("GP_SIGNERS=%q was read as the file %q, want a list", list, c.SignersFile)

@@ -42,7 +42,10 @@ func ExpandSigners(f *pflag.FlagSet) (*Directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	defaults := map[string]any{"network": d.Network, "quorum": d.MinimumSignerCount, "interval": d.FetchPriceInterval}
+	defaults := map[string]any{"network": d.Network, "interval": d.FetchPriceInterval}
+	if d.StatedQuorum() > 0 {
+		defaults["quorum"] = d.StatedQuorum()
+	}
 	if d.DeviationThreshold > 0 {
 		defaults["heartbeat"] = d.Heartbeat
 	}

@@ -2,17 +2,14 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -119,20 +116,6 @@ func ParseDatabase(name, text string) (string, error) {
 		return "", fmt.Errorf("invalid %s: %w", name, err)
 	}
 	return url, nil
-}
-
-// ReadSigners reads a comma-separated list of addresses or a roster file. Unlike roster.Open, it accepts a
-// pipe, and a roster whose members have all left.
-func ReadSigners(listOrPath string, quorum int) (*roster.Roster, error) {
-	if roster.IsList(listOrPath) { // each item becomes a line, so it can have its own dates
-		return roster.Parse(strings.NewReader(strings.ReplaceAll(listOrPath, ",", "\n")), quorum)
-	}
-	file, err := os.Open(listOrPath)
-	if err != nil {
-		return nil, errors.New(roster.HideKeys(err.Error())) // a key without 0x looks like a path
-	}
-	defer func() { _ = file.Close() }()
-	return roster.Parse(file, quorum)
 }
 
 // NoteExcludedDay warns if --to is a date that the range excludes, since many users expect it to be

@@ -89,7 +89,7 @@ func Command(env *cli.Env) *cobra.Command {
 	set.StringArrayVar(&f.from, "from", nil, "copy from this `URL|FILE`: a node, a database, an export, or - for stdin (repeatable)")
 	set.StringVar(&f.signers, "signers", "",
 		"trusted signers (`DIR|FILE|LIST`): the network's directory, a roster file or comma-separated addresses")
-	cli.IntFlag(set, &f.quorum, "quorum", 3, "require `N` trusted signatures; ignored if the roster has a quorum= line")
+	cli.QuorumFlag(set, &f.quorum)
 	cli.TextFlag(set, &f.network, "network", "accept only rows from network `NAME`")
 	set.StringVar(&f.database, "database", "",
 		"database `URL` to copy into, postgres://... or sqlite:FILE (default: GP_DATABASEURL)")
@@ -159,8 +159,6 @@ func (f *flags) parse(env *cli.Env, cfg *config.Config) (m *mirror, url string, 
 		return nil, "", fmt.Errorf("--from appears %d times; the limit is %d", len(f.from), maxSources)
 	case f.signers == "":
 		return nil, "", errors.New("--signers is required: pass the network's directory or roster file")
-	case f.quorum < 1:
-		return nil, "", fmt.Errorf("--quorum must be at least 1, got %d", f.quorum)
 	case f.network == "":
 		return nil, "", errors.New("--network is required: pass the nodes' GP_NETWORK, or devnet for a devnet")
 	case !config.ValidNetwork(f.network):
@@ -174,7 +172,10 @@ func (f *flags) parse(env *cli.Env, cfg *config.Config) (m *mirror, url string, 
 	}
 	m = &mirror{policy: consensus.Policy{Network: f.network, ClockSkew: cfg.ClockSkew}, start: f.since}
 	if m.policy.Dated, err = f.openRoster(); err != nil {
-		return nil, "", fmt.Errorf("--signers: %w", err)
+		return nil, "", cli.SignersError(err)
+	}
+	if err := cli.CheckQuorumFlag(m.policy.Dated.Current(), f.quorum); err != nil {
+		return nil, "", err
 	}
 	for _, name := range f.from {
 		src, err := newSource(name, env.Stdin)

@@ -95,8 +95,7 @@ func (v *verifyFlags) register(c *cobra.Command) {
 	f.StringVar(&v.signers, "signers", "",
 		"trusted signers (`DIR|FILE|LIST`): the network's directory, a roster file or comma-separated addresses; "+
 			"follow an address with from=TIME or until=TIME to limit when it is trusted")
-	cli.IntFlag(f, &v.quorum, "quorum", 3,
-		"require `N` trusted signatures; ignored if the roster has a quorum= line")
+	cli.QuorumFlag(f, &v.quorum)
 	cli.TextFlag(f, &v.network, "network",
 		"accept only rows from network `NAME`; required if the input mixes networks")
 	f.BoolVar(&v.json, "json", false, "print one JSON object per row, then a summary object")
@@ -146,7 +145,10 @@ func runVerify(env *cli.Env, c *cobra.Command, flags *verifyFlags, args []string
 	}
 	signers, err := cli.ReadSigners(flags.signers, flags.quorum)
 	if err != nil {
-		return fmt.Errorf("%w: --signers: %w", global.ErrUsage, err)
+		return fmt.Errorf("%w: %w", global.ErrUsage, cli.SignersError(err))
+	}
+	if err := cli.CheckQuorumFlag(signers, flags.quorum); err != nil {
+		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
 	differs := func(q roster.QuorumLine) bool { return q.Count != flags.quorum }
 	if c.Flags().Changed("quorum") && slices.ContainsFunc(signers.QuorumLines(), differs) {
@@ -178,8 +180,6 @@ func (v *verifyFlags) validate(given *pflag.FlagSet) error {
 		return errors.New("--complete requires an --interval of at least 1s")
 	case v.signers == "":
 		return errors.New("--signers is required: pass the network's directory, a roster file or the addresses you trust")
-	case v.quorum < 1:
-		return fmt.Errorf("--quorum must be at least 1, got %d", v.quorum)
 	default:
 		return nil
 	}

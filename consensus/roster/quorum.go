@@ -1,0 +1,48 @@
+package roster
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// MaxQuorum is the largest quorum, and so the maximum number of signatures in a certificate.
+const MaxQuorum = 31
+
+// DefaultQuorum applies if nobody states a quorum, but only to rosters for which it is safe.
+const DefaultQuorum = 3
+
+// ErrNoQuorum is wrapped by the error for a roster that has too many members for [DefaultQuorum], and no stated quorum.
+var ErrNoQuorum = errors.New("no quorum is set")
+
+// SafeQuorum returns two thirds of members, plus one. Any two such quorums share an honest member, provided
+// that fewer than a third of the members are faulty.
+func SafeQuorum(members int) int { return 2*members/3 + 1 }
+
+// CheckDefaultQuorum returns an error that wraps [ErrNoQuorum] if a roster of this size must state its quorum.
+// Choosing the safe quorum silently would reject the prices of a network that uses another.
+func CheckDefaultQuorum(members int) error {
+	safe := SafeQuorum(min(members, MaxQuorum)) // no more than MaxQuorum members take part in an attempt
+	if safe <= DefaultQuorum {
+		return nil
+	}
+	return fmt.Errorf("%w for %d members, whose safe quorum is %d", ErrNoQuorum, members, safe)
+}
+
+// CheckOverride returns an error if the roster's own quorum lines override a stated quorum with lower ones only. A reader
+// would then accept fewer signatures than it asked for.
+func (r *Roster) CheckOverride(stated int) error {
+	isEnough := func(line QuorumLine) bool { return line.Count >= stated }
+	if len(r.quorums) == 0 || slices.ContainsFunc(r.quorums, isEnough) {
+		return nil
+	}
+	return fmt.Errorf("the roster overrides it with a quorum of %d", r.quorums[len(r.quorums)-1].Count)
+}
+
+// mostMembers returns the size of the largest period.
+func (r *Roster) mostMembers() (most int) {
+	for _, period := range r.Periods() {
+		most = max(most, len(period.Members))
+	}
+	return most
+}
