@@ -7,17 +7,14 @@
 package devnet
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,7 +24,6 @@ import (
 	"github.com/multiformats/go-multiaddr"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
@@ -198,7 +194,7 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	if err := d.checkFaults(); err != nil {
+	if err := cmp.Or(d.checkFaults(), d.checkRoster()); err != nil {
 		return err
 	}
 	if o.Duration > 0 {
@@ -310,8 +306,6 @@ func (d *devnet) nodeDir(i int) string { return filepath.Join(d.Data, nodeName(i
 
 func (d *devnet) keyFile(i int) string { return filepath.Join(d.nodeDir(i), "node.key") }
 
-func (d *devnet) rosterFile() string { return filepath.Join(d.Data, "roster.txt") }
-
 // storeURL returns the URL of the database that all nodes share.
 func (d *devnet) storeURL() string {
 	if d.Database != "" {
@@ -341,62 +335,6 @@ func (d *devnet) config(dataDir string) config.Config {
 
 func (d *devnet) parts() node.Parts {
 	return node.Parts{Log: d.Log, Now: time.Now, Version: d.Version, PairOrder: d.pairs}
-}
-
-// writeRoster writes roster.txt for use with verify. It includes nodes from earlier runs, whose signatures
-// may still be in the database.
-func (d *devnet) writeRoster(started time.Time) error {
-	var b strings.Builder
-	b.WriteString(d.quorumLines(started))
-	for i := range MaxNodes {
-		key, err := signing.LoadKey(d.keyFile(i))
-		if errors.Is(err, fs.ErrNotExist) {
-			break
-		}
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(&b, "%s # %s\n", key.Address(), nodeName(i))
-	}
-	err := os.WriteFile(d.rosterFile(), []byte(b.String()), 0o644) //nolint:gosec // addresses are public
-	if err != nil {
-		return fmt.Errorf("write roster: %w", err)
-	}
-	return nil
-}
-
-// quorumLines returns the roster's quorum lines for a run that began at started. Earlier rounds keep the quorum
-// from the previous roster. Either run may have signed the round in progress, so it gets the lower quorum.
-func (d *devnet) quorumLines(started time.Time) string {
-	const readersDefault = 3
-	quorum := roster.SafeQuorum(d.Nodes)
-	text, _ := os.ReadFile(d.rosterFile()) // a missing or invalid roster is replaced
-	earlier, err := roster.Parse(bytes.NewReader(text), readersDefault)
-	if err != nil {
-		earlier = roster.Plain(nil, quorum)
-	}
-	round := (&consensus.Policy{Interval: d.Interval}).RoundAt(started).Start()
-	dates := []time.Time{round, started.Truncate(time.Second).Add(time.Second)}
-	for _, period := range earlier.Periods()[1:] {
-		dates = append(dates, period.From)
-	}
-	slices.SortFunc(dates, time.Time.Compare)
-	last := earlier.At(time.Time{}).Quorum
-	lines := fmt.Sprintf("quorum=%d\n", last)
-	for _, date := range dates {
-		next := earlier.At(date).Quorum
-		if date.After(started) || (!date.Before(round) && quorum < next) {
-			next = quorum
-		}
-		if next != last {
-			lines += fmt.Sprintf("quorum=%d from=%s\n", next, global.RFC3339(date))
-		}
-		last = next
-	}
-	if lines == fmt.Sprintf("quorum=%d\n", readersDefault) { // release 64e38eb can't read a quorum line
-		return ""
-	}
-	return lines
 }
 
 // printSummary prints the totals, and the commands to list and verify the prices.

@@ -153,8 +153,8 @@ $`)
 func checkRows(t *testing.T, o devnet.Options) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(o.Data, "roster.txt"))
-	if err != nil || strings.Count(string(text), "\n") != o.Nodes {
-		t.Fatalf("got error %v and the roster\n%s\nwant %d lines", err, text, o.Nodes)
+	if err != nil || strings.Count(string(text), "0x") != o.Nodes {
+		t.Fatalf("got error %v and the roster\n%s\nwant %d members", err, text, o.Nodes)
 	}
 	prices, err := store.Open(t.Context(), "sqlite:"+filepath.Join(o.Data, "prices.db"))
 	if err != nil {
@@ -189,7 +189,7 @@ func TestRosterFollowsQuorumAcrossRestarts(t *testing.T) {
 		page, listErr := out.client().List(ctx, store.Query{})
 		cancel()
 		text, readErr := os.ReadFile(filepath.Join(o.Data, "roster.txt"))
-		listed, parseErr := roster.Parse(bytes.NewReader(text), 3)
+		listed, parseErr := roster.Parse(bytes.NewReader(text), 0)
 		if err := errors.Join(<-ended, listErr, readErr, parseErr); err != nil {
 			t.Fatal(err)
 		}
@@ -202,6 +202,24 @@ func TestRosterFollowsQuorumAcrossRestarts(t *testing.T) {
 				t.Errorf("%d nodes: got %v for round %d, want a valid row under\n%s", nodes, err, row.Round(), text)
 			}
 		}
+	}
+}
+
+func TestRunKeepsAnotherNetworksRoster(t *testing.T) {
+	t.Parallel()
+	const theirs = "quorum=1\n0x70997970C51812dc3A010C7d01b50e0d17dc79C8 # node1\n"
+	o, _ := options(t)
+	o.Data, o.Duration = t.TempDir(), 5*time.Second
+	path := filepath.Join(o.Data, "roster.txt")
+	if err := os.WriteFile(path, []byte(theirs), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := devnet.Run(t.Context(), o); !errors.Is(err, global.ErrUsage) || !strings.Contains(err.Error(), "--data") {
+		t.Errorf("got %v, want a usage error that names --data", err)
+	}
+	text, _ := os.ReadFile(path)
+	if files, _ := os.ReadDir(o.Data); string(text) != theirs || len(files) != 1 {
+		t.Errorf("got the files %v and the roster\n%s\nwant only the original roster", files, text)
 	}
 }
 

@@ -17,15 +17,15 @@ func TestQuorumLinesCoverEarlierRuns(t *testing.T) {
 		nodes  int
 		want   string
 	}{
-		"first run, default quorum": {"", 4, ""},
+		"first run, default quorum": {"", 4, "quorum=3\n"},
 		"first run":                 {"", 7, "quorum=5\n"},
 		"invalid roster":            {"0x12", 7, "quorum=5\n"},
-		"same default quorum":       {member, 3, ""},
+		"same default quorum":       {member, 3, "quorum=3\n"},
 		"same quorum":               {member + "quorum=5\n", 6, "quorum=5\n"},
 		"more nodes":                {member, 7, "quorum=3\nquorum=5@10:31;"},
 		"fewer nodes":               {member + "quorum=5\n", 4, "quorum=5\nquorum=3@10:00;"},
 		"third size":                {member + "quorum=3\nquorum=5@05:00;", 10, "quorum=3\nquorum=5@05:00;quorum=7@10:31;"},
-		"back within a round":       {member + "quorum=3\nquorum=5@10:10;", 4, ""},
+		"back within a round":       {member + "quorum=3\nquorum=5@10:10;", 4, "quorum=3\n"},
 		"partly back within a round": {
 			member + "quorum=3\nquorum=5@10:10;", 5, "quorum=3\nquorum=4@10:10;",
 		},
