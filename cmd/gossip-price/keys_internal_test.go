@@ -52,6 +52,16 @@ func TestKeyPathsRejectVariablesAndPastedKeys(t *testing.T) {
 	}
 }
 
+// A script with an unset variable would otherwise print a private key to its log.
+func TestKeygenRejectsAnEmptyPath(t *testing.T) {
+	t.Parallel()
+	for _, flag := range []string{"--out=", "--from="} {
+		if out := expect(t, exitUsage, "", "is empty", "", "keygen", flag); out != "" {
+			t.Errorf("keygen %s printed %q, want nothing", flag, out)
+		}
+	}
+}
+
 func TestKeygenEncryptsAKey(t *testing.T) {
 	t.Parallel()
 	plain, password := saveKeyFile(t, strings.Repeat("5e", 32)), saveKeyFile(t, "secret\n")

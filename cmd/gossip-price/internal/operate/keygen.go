@@ -50,7 +50,7 @@ the key signs fast enough for a node.`,
 		"with --name, the `HOST[:PORT]` at which other members can reach your node")
 	c.Flags().BoolVar(&f.asJSON, "json", false, "print as JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if err := f.check(c.Flags().Changed("password-file")); err != nil {
+		if err := f.check(c.Flags().Changed); err != nil {
 			return err
 		}
 		return keygen(c.Context(), env, f)
@@ -64,8 +64,13 @@ type keygenFlags struct {
 	asJSON                  bool
 }
 
-// check rejects flags that don't go together. hasPasswordFlag is true even if the flag's value is empty.
-func (f keygenFlags) check(hasPasswordFlag bool) error {
+// check rejects flags that don't go together. isSet is true even if the flag's value is empty.
+func (f keygenFlags) check(isSet func(flag string) bool) error {
+	// An unset shell variable must not result in a printed key, or in a new key instead of an existing one.
+	if isSet("out") && f.out == "" || isSet("from") && f.from == "" {
+		return fmt.Errorf("%w: --out or --from is empty; want a path", global.ErrUsage)
+	}
+
 	needsLocalKey := f.out != "" || f.passwordFile != ""
 	exportsRemoteKey := isRemoteKey(f.from) && needsLocalKey
 	if isRemoteKey(f.out) || exportsRemoteKey {
@@ -76,7 +81,7 @@ func (f keygenFlags) check(hasPasswordFlag bool) error {
 	// An unset shell variable must not result in a plaintext key.
 	printsPrivateKey := f.out == "" && f.from == ""
 	usesPassword := f.passwordFile != "" && !printsPrivateKey
-	if hasPasswordFlag && !usesPassword {
+	if isSet("password-file") && !usesPassword {
 		return fmt.Errorf("%w: --password-file needs a path, and --out or --from", global.ErrUsage)
 	}
 
