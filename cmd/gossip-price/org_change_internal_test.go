@@ -32,6 +32,8 @@ func TestOrgChangeValidatesFlagsAndPrintsSteps(t *testing.T) {
 		"--add a --at 0001-01-01":                     {exitUsage, "", "is in the past"},
 		"--add a --at 2020-01-01":                     {exitUsage, "", "is in the past"},
 		"--add a --at now --quorum 0":                 {exitUsage, "", "at least 1"},
+		"--add a --remove= --at now":                  {exitUsage, "", "--remove is empty"},
+		"--add= --remove node1 --at now":              {exitUsage, "", "--add is empty"},
 		"--add a, --at now":                           {exitUsage, "", "name"},
 		"--cancel 2126-12-24 --at now":                {exitUsage, "", "cancel"},
 	} {

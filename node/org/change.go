@@ -116,7 +116,8 @@ func planChange(d *orgDir, o ChangeOptions, now time.Time) (*change, error) {
 	if edited.digest() == d.roster.digest() && !o.Cancel {
 		return nil, usagef("nothing to change: %s already has these members and this quorum", rosterFile)
 	}
-	return &change{dir: d, date: date, newMembers: newMembers, roster: edited}, nil
+	c := &change{dir: d, date: date, newMembers: newMembers, roster: edited}
+	return c, c.checkQuorums(o, now)
 }
 
 // chooseDate returns the date to write in the roster. It rejects a date that is too soon for nodes to reload
@@ -326,28 +327,6 @@ func (c *change) describe(name string, address signing.Address, o ChangeOptions)
 	}
 	role := c.dir.ownRole(parseEnv(settings)["GP_DATABASEURL"])
 	return Member{Name: name, Address: address, File: envFile(name), DatabaseRole: role}
-}
-
-// quorumWarnings warns about unsafe or fragile quorums, including the quorums of later periods, which were
-// chosen without this change in mind. The result is never nil.
-func (c *change) quorumWarnings() []string {
-	warnings := []string{}
-	for i, period := range c.roster.PeriodsFrom(c.date) {
-		from := period.From
-		if i == 0 {
-			from = c.date
-		}
-		members := len(period.Members)
-		fact := fmt.Sprintf("from %s the quorum is %d of %d", global.RFC3339(from), period.Quorum, members)
-		if period.Quorum == members {
-			warnings = append(warnings, fact+", so one offline or slow node stops all prices")
-		}
-		if period.Quorum < max(roster.SafeQuorum(members), MinNodes) {
-			warnings = append(warnings, fmt.Sprintf("%s, which is unsafe: too few keys are needed to sign a price; "+
-				"use at least %d", fact, max(roster.SafeQuorum(members), MinNodes)))
-		}
-	}
-	return warnings
 }
 
 func (c *change) fileWarnings() []string {

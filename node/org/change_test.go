@@ -130,7 +130,7 @@ func TestChangeChoosesQuorumAndWarnsOfRisks(t *testing.T) {
 		{delayed(request("", "", 5), time.Hour), 5, "5 of 5, so one offline or slow node"},
 		{delayed(request("b", "a", 0), 2*time.Hour), 5, "5 of 5"},
 		{delayed(request("", "b", 0), 3*time.Hour), 3, "[]"},
-		{request("c", "", 0), 5, "15:00:00Z the quorum is 3 of 5, which is unsafe"},
+		{request("c", "node1", 0), 3, "12:00:00Z the quorum is 3 of 5, which is unsafe"},
 	} {
 		outcome := change(t, dir, step.options)
 		written := readRoster(t, dir).At(outcome.At).Quorum
@@ -277,9 +277,9 @@ func TestPlanWritesNothing(t *testing.T) {
 func TestCancelRestoresRosterAndAllowsRedo(t *testing.T) {
 	t.Parallel()
 	dir := newOrg(t, 5).Dir
-	change(t, dir, delayed(request("coming", "node1", 3), time.Hour))
+	change(t, dir, delayed(request("coming", "node1", 5), time.Hour))
 	before := read(t, dir)["roster.txt"]
-	o := request("node6", "node1 node2 coming", 0)
+	o := request("node6 node7", "node1 node2 coming", 0)
 	if removed := change(t, dir, o).Removed; len(removed) != 3 {
 		t.Errorf("removed = %v, want 3 members", removed)
 	}

@@ -141,23 +141,23 @@ func (r rosterText) withLines(lines []string) (rosterText, error) {
 
 func (r rosterText) firstQuorum() int { return r.At(time.Time{}).Quorum }
 
-// findMembers resolves names or addresses to members, among those that are active at date or later.
+// findMembers resolves names or addresses to members that are active at date or later. A name must belong to one
+// key in the whole roster, or a removal meant for a departing key could hit its successor.
 func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Address, error) {
-	active := r.activeFrom(date)
 	var members []signing.Address
 	for _, word := range words {
 		var found []signing.Address
 		for _, line := range r.linesOf(input.Trim(word)) {
-			if slices.Contains(active, line.Address) && !slices.Contains(found, line.Address) {
+			if !slices.Contains(found, line.Address) {
 				found = append(found, line.Address)
 			}
 		}
 		switch {
-		case len(found) == 0:
-			return nil, usagef("%.42q is not a member at that time or later; use a name or address from %s",
-				roster.HideKeys(word), rosterFile)
 		case len(found) > 1:
 			return nil, usagef("several members are named %s; use one of these addresses: %v", word, found)
+		case len(found) == 0 || !slices.Contains(r.activeFrom(date), found[0]):
+			return nil, usagef("%.42q is not a member at that time or later; use a name or address from %s",
+				roster.HideKeys(word), rosterFile)
 		}
 		members = append(members, found[0])
 	}

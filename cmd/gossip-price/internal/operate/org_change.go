@@ -74,9 +74,6 @@ a key, remove the member and add one with a new name.`,
 			return err
 		}
 		if consortium.IsPublic(options.Dir) {
-			if slices.ContainsFunc(*remove, func(value string) bool { return input.Trim(value) == "" }) {
-				return fmt.Errorf("%w: --remove is empty; want a member's name or address", global.ErrUsage)
-			}
 			return changePublic(env, options, now, *asJSON)
 		}
 		if options.Add, err = splitLists("--add", *add); err != nil {
@@ -95,10 +92,14 @@ a key, remove the member and add one with a new name.`,
 	return c
 }
 
-// splitLists parses each value of a flag as CSV. Unlike pflag's StringSlice, it reads every line.
+// splitLists parses each value of a flag as CSV. Unlike pflag's StringSlice, it reads every line. It rejects an
+// empty value, so that an unset shell variable can't result in half of a change.
 func splitLists(flag string, values []string) ([]string, error) {
 	var items []string
 	for _, value := range values {
+		if input.Trim(value) == "" {
+			return nil, fmt.Errorf("%w: %s is empty; want a member", global.ErrUsage, flag)
+		}
 		reader := csv.NewReader(strings.NewReader(value))
 		reader.FieldsPerRecord = -1
 		lines, err := reader.ReadAll()
