@@ -28,7 +28,7 @@ pairs:
   ACME-USD: {sources: [fund]}
 `
 
-const navSecrets = " --set FUND_KEY=k --set FUND_TOKEN=t --set ETH_RPC=http://rpc.example"
+const navSecrets = " --set FEED_FUND_KEY=k --set FEED_FUND_TOKEN=t --set FEED_ETH_RPC=http://rpc.example"
 
 // newFund creates the network "fund", which shares navFeeds, and enters alpha's directory.
 func newFund(t *testing.T) *consortiumTest {
@@ -43,16 +43,21 @@ func newFund(t *testing.T) *consortiumTest {
 // loadSettings loads the settings of a node that runs under systemd.
 func (c *consortiumTest) loadSettings() config.Config {
 	c.Helper()
-	for line := range strings.Lines(c.read("accepted/network.env") + c.read("node.env")) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
-			c.Setenv(name, value)
-		}
-	}
+	c.setSettings()
 	cfg, err := config.Load()
 	if err != nil {
 		c.Fatal(err)
 	}
 	return cfg
+}
+
+func (c *consortiumTest) setSettings() {
+	c.Helper()
+	for line := range strings.Lines(c.read("accepted/network.env") + c.read("node.env")) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
+			c.Setenv(name, value)
+		}
+	}
 }
 
 func (c *consortiumTest) wantText(text string, parts ...string) {
@@ -74,6 +79,7 @@ func TestOrgJoinManagesASharedFeedsFile(t *testing.T) {
 		"can be added to a running network":    feedsCanBeAddedLater,
 		"is checked against the settings":      feedsAreCheckedAgainstSettings,
 		"can't hide where secrets go":          feedsCannotHideHosts,
+		"never removes an operator's own":      ownFeedsAreKept,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("GP_FEEDS", "")
@@ -83,14 +89,14 @@ func TestOrgJoinManagesASharedFeedsFile(t *testing.T) {
 }
 
 func feedsAreReviewedAndInstalled(c *consortiumTest) {
-	c.wantText(c.run(0, "", "org join ../fund --systemd --set GP_SOURCES=fund --set FUND_KEY=k"),
-		"host      https://api.example.com receives FUND_KEY, FUND_TOKEN\n",
+	c.wantText(c.run(0, "", "org join ../fund --systemd --set GP_SOURCES=fund --set FEED_FUND_KEY=k --set FUND_TOKEN=t"),
+		"host      https://api.example.com receives FEED_FUND_KEY, FEED_FUND_TOKEN\n",
 		"host      http://backup.example:8080 receives no secret\n",
 		"host      tenant.example receives no secret\n",
-		"host      ${ETH_RPC} receives ETH_RPC\n",
+		"host      ${ETH_RPC} receives FEED_ETH_RPC\n",
 		"      price: $.data.nav\n",
-		"secrets to node.env: ETH_RPC, FUND_TOKEN.")
-	c.write("node.env", c.read("node.env")+"FUND_TOKEN=t\nETH_RPC=http://rpc.example\n")
+		"secrets to node.env: FEED_ETH_RPC, FEED_FUND_TOKEN.")
+	c.write("node.env", c.read("node.env")+"FEED_FUND_TOKEN=t\nFEED_ETH_RPC=http://rpc.example\n")
 	if out := c.run(0, "Nothing has changed", "org join ../fund"); strings.Contains(out, "WARNING") {
 		c.Errorf("want no warning in:\n%s", out)
 	}
@@ -126,12 +132,30 @@ func feedsCanBeReplacedLocally(c *consortiumTest) {
 	}
 }
 
+// The accepted directory is mounted in the container, so it is an obvious place for the operator's own file.
+func ownFeedsAreKept(c *consortiumTest) {
+	const own = "pairs:\n  ETH-USD: {sources: [kraken]}\n"
+	fingerprint := fingerprintIn(c.run(0, "", "org join ../acme"))
+	c.write("accepted/feeds.yaml", own)
+	c.run(0, "Already installed", "org join ../acme --accept "+fingerprint)
+
+	c.write("../acme/feeds.yaml", navFeeds)
+	c.write("../acme/network.env", c.read("../acme/network.env")+"GP_SHAREDFEEDS=true\n")
+	accept := "org join ../acme --accept " + fingerprintIn(c.run(exitFailure, "", "org join ../acme"))
+	c.run(exitUsage, "accepted/feeds.yaml…move", accept)
+	if got := c.read("accepted/feeds.yaml"); got != own {
+		c.Errorf("got:\n%s\nwant the operator's own file", got)
+	}
+	c.write("accepted/feeds.yaml", navFeeds) // as after an interrupted update
+	c.run(0, "Installed", accept)
+}
+
 func feedsCanBeAddedLater(c *consortiumTest) {
 	before := fingerprintIn(c.run(0, "", "org join ../acme --systemd"+navSecrets))
 	c.write("../acme/feeds.yaml", navFeeds)
 	c.wantText(c.run(0, "Nothing has changed", "org join ../acme"), before, "doesn't cover", "GP_SHAREDFEEDS=true")
 	c.write("../acme/network.env", c.read("../acme/network.env")+"GP_SHAREDFEEDS=true\n")
-	review := c.run(exitFailure, "+ host      https://api.example.com receives FUND_KEY", "org join ../acme")
+	review := c.run(exitFailure, "+ host      https://api.example.com receives FEED_FUND_KEY", "org join ../acme")
 	c.run(0, "restart", "org join ../acme --accept "+fingerprintIn(review))
 	if got := c.loadSettings().Feeds.Pairs(); len(got) != 1 {
 		c.Errorf("the node's feeds file has the pairs %v, want ACME-USD", got)
@@ -168,12 +192,49 @@ func feedsCannotHideHosts(c *consortiumTest) {
 	c.wantFiles("*", "node.key")
 }
 
+// However another member's file is installed, it can't read a variable that the node has for another purpose.
+func TestMemberFeedsReadOnlyVariablesSetAside(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, test := range map[string]struct{ network, feeds, roster string }{
+		"shared":                    {"../fund", "", "accepted"},
+		"shared and in GP_FEEDS":    {"../fund", "../nav.yaml", "accepted"},
+		"only in GP_FEEDS":          {"../acme", "../nav.yaml", "accepted"},
+		"from the public directory": {"../acme", "../fund/feeds.yaml", "../acme"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newFund(t)
+			c.run(0, "", "org join --systemd "+test.network)
+			c.setSettings()
+			t.Setenv("GP_FEEDS", test.feeds)
+			t.Setenv("GP_SIGNERS", test.roster+"/roster.txt")
+			c.write("other.txt", "other\n")
+			t.Setenv("FUND_KEY", "other")
+			t.Setenv("FUND_TOKEN_FILE", "other.txt")
+			t.Setenv("FEED_ETH_RPC", "http://rpc.example")
+			c.wantText(c.run(exitFailure, "FEED_FUND_KEY is unset…node.env", "config"), "FEED_FUND_TOKEN is unset")
+
+			c.write("token.txt", "token\n")
+			t.Setenv("FEED_FUND_KEY", "key")
+			t.Setenv("FEED_FUND_TOKEN_FILE", "token.txt")
+			cfg, err := config.Load()
+			if err != nil {
+				t.Fatal(err)
+			}
+			r, err := cfg.Feeds.Source("fund").Request()
+			const want = "https://api.example.com/nav/{base}?key=key Bearer token"
+			if got := r.URL + " " + r.Header.Get("Authorization"); err != nil || got != want {
+				t.Errorf("got the request %q (error: %v), want %q", got, err, want)
+			}
+		})
+	}
+}
+
 func TestJoinMountsTheNodesLocalFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c := newConsortium(t)
-	const set = " --set FUND_TOKEN_FILE=../token.txt --set GP_FEEDS=/only/in/the/container.yaml"
+	const set = " --set FEED_FUND_TOKEN_FILE=../token.txt --set GP_FEEDS=/only/in/the/container.yaml"
 	c.enter("gamma") // releases accept a file that is created later
-	c.run(0, "WARNING: FUND_TOKEN_FILE…node.env…exist", "org join ../acme"+set)
+	c.run(0, "WARNING: FEED_FUND_TOKEN_FILE…node.env…exist", "org join ../acme"+set)
 	c.enter("alpha")
 	c.write("../token.txt", "secret\n")
 	c.write("token.txt", "another secret\n")

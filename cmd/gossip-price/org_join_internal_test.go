@@ -156,10 +156,25 @@ func TestJoinRejectsLocalSettings(t *testing.T) { //nolint:paralleltest // chang
 		c.run(exitFailure, want, "org join ../acme")
 	}
 	c.wantFiles("*", "node.key")
+}
 
-	c.write("../acme/network.env", original)
+func TestJoinNeedsConsentToAnUnsafeQuorum(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	c.enter("alpha")
 	c.write("../acme/roster.txt", strings.Replace(c.read("../acme/roster.txt"), "quorum=3", "quorum=1", 1))
-	c.run(0, "WARNING:…1 of 4…unsafe", "org join ../acme")
+	review := c.run(exitFailure, "unsafe…--accept", "org join ../acme")
+	c.wantFiles("*", "node.key")
+	c.run(0, "WARNING:…1 of 4…unsafe", "org join ../acme --accept "+fingerprintIn(review))
+}
+
+func TestChangeKeepsCommentsInTheSettings(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	const note = "# Agreed at the first meeting.\nGP_MAXDEVIATION=0.5%\n"
+	c.write("acme/network.env", c.read("acme/network.env")+note)
+	steps := c.run(0, "network.env", "org change acme --at +1h --add "+c.keygen("epsilon", "epsilon.example"))
+	c.wantText(c.read("acme/network.env"), note, "/dns/epsilon.example/")
+	c.enter("alpha")
+	c.run(0, "", "org join ../acme --accept "+fingerprintIn(steps))
 }
 
 func TestJoinLeavesNothingAfterAnError(t *testing.T) { //nolint:paralleltest // changes the working directory

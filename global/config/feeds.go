@@ -1,15 +1,10 @@
 package config
 
 import (
-	"errors"
 	"fmt"
-	"maps"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/source"
 )
@@ -41,7 +36,9 @@ func (p *parser) readFeeds(r *raw, c *Config) {
 			return
 		}
 		var problems []feeds.Problem
-		c.Feeds, problems = feeds.Parse(text, c.feedSettings(r.DeviationThreshold.text != ""))
+		settings := c.feedSettings(r.DeviationThreshold.text != "")
+		settings.Secret = c.feedSecrets(c.FeedsFile)
+		c.Feeds, problems = feeds.Parse(text, settings)
 		p.feedProblems = formatProblems(c.FeedsFile, problems)
 		p.warnings = append(p.warnings, formatProblems(c.FeedsFile, c.Feeds.Warnings())...)
 		p.warnOfUnusedEntries("GP_FEEDS", c.Feeds, c)
@@ -95,7 +92,9 @@ func (c *Config) ReadFeeds(path string) error {
 	if err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
 	}
-	file, problems := feeds.Parse(text, c.feedSettings(true))
+	settings := c.feedSettings(true)
+	settings.Secret = c.feedSecrets(path)
+	file, problems := feeds.Parse(text, settings)
 	c.FeedsFile, c.Feeds = path, file
 	c.warnings = slices.Concat(c.warnings, formatProblems(path, file.Warnings()))
 	p := parser{feedProblems: formatProblems(path, problems)}
@@ -103,19 +102,17 @@ func (c *Config) ReadFeeds(path string) error {
 }
 
 // CheckFeeds validates a shared feeds file under c's settings, without reading any secret. It returns the
-// hosts of the file's custom sources, each with the names of the secrets that it receives. name is used in errors.
+// hosts of the file's custom sources, each with the variables that it receives. name is used in errors.
 func (c *Config) CheckFeeds(name, text string) (hosts map[string][]string, warnings []string, _ error) {
-	settings := c.feedSettings(c.DeviationThreshold > 0)
-	settings.Secret = nil
-	file, problems := feeds.Parse(text, settings)
+	file, problems := feeds.Parse(text, c.feedSettings(c.DeviationThreshold > 0))
 	p := parser{feedProblems: formatProblems(name, problems), warnings: formatProblems(name, file.Warnings())}
 	if file == nil {
 		return nil, nil, p.err()
 	}
 	hosts = file.Hosts()
-	for _, secret := range slices.Concat(slices.Collect(maps.Values(hosts))...) {
-		if err := checkSecretName(secret); err != nil { // any member may have a remote key
-			return nil, nil, fmt.Errorf("%w: %s: %w", ErrInvalid, name, err)
+	for _, secrets := range hosts {
+		for i, secret := range secrets {
+			secrets[i] = feedPrefix + secret
 		}
 	}
 	p.warnOfUnusedEntries(name, file, c)
@@ -135,7 +132,6 @@ func (c *Config) feedSettings(hasThreshold bool) feeds.Settings {
 		Defaults:     feeds.Defaults(c.Sources, feeds.RuleOrFirst(c.PriceRule), c.MinimumSources),
 		MaxDeviation: c.MaxDeviation,
 		HasThreshold: hasThreshold,
-		Secret:       c.lookUpSecret,
 	}
 }
 
@@ -154,36 +150,4 @@ func formatProblems(path string, problems []feeds.Problem) (lines []string) {
 		lines = append(lines, line)
 	}
 	return lines
-}
-
-// signerCredential matches the variables with which cloud SDKs and deploy/pkcs11-sign.sh get access to a key.
-var signerCredential = regexp.MustCompile(`(?i)^(AWS|AZURE|CLOUDSDK|PKCS11)_`)
-
-// checkSecretName keeps a feeds file from another operator from sending a signer's credentials to a server.
-func checkSecretName(name string) error {
-	if prefix := signerCredential.FindString(name); prefix != "" {
-		return fmt.Errorf("%s may give access to a remote key: use a name that doesn't start with %s", name, prefix)
-	}
-	return nil
-}
-
-// lookUpSecret returns the current value of ${NAME} in a feeds file. It is called for every fetch, so it must not block.
-func (c *Config) lookUpSecret(name string) (string, error) {
-	if err := checkSecretName(name); err != nil && c.RemoteKey != "" {
-		return "", err
-	}
-	value, path := input.Trim(os.Getenv(name)), input.Trim(os.Getenv(name+FileSuffix))
-	switch {
-	case value != "" && path != "":
-		return "", fmt.Errorf("set %s or %s%s, not both", name, name, FileSuffix)
-	case value != "":
-		return value, nil
-	case path == "":
-		return "", errors.New(name + " is unset: set it, or set " + name + FileSuffix + " to a file that contains it")
-	}
-	value, err := readSecret(path)
-	if err != nil {
-		return "", fmt.Errorf("%s%s: %w", name, FileSuffix, err)
-	}
-	return value, nil
 }

@@ -7,11 +7,13 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/org"
 )
@@ -83,6 +85,17 @@ func addEndpoints(endpoints []string, members []member) string {
 	return strings.Join(endpoints, ",")
 }
 
+var bootstrapLine = regexp.MustCompile(`(?m)^[ \t]*GP_BOOTSTRAPADDR=.*`)
+
+// withBootstrap sets GP_BOOTSTRAPADDR in an env file, and leaves its other lines as they are.
+func withBootstrap(settingsText, endpoints string) string {
+	line := "GP_BOOTSTRAPADDR=" + endpoints
+	if !bootstrapLine.MatchString(settingsText) {
+		return strings.TrimRight(settingsText, "\n") + "\n" + line + "\n"
+	}
+	return bootstrapLine.ReplaceAllLiteralString(settingsText, line)
+}
+
 // Changed is the result of [Change].
 type Changed struct {
 	org.Outcome
@@ -93,9 +106,9 @@ type Changed struct {
 // Change is like org.Change for a public directory, where o.Add contains member lines. It also updates the
 // bootstrap nodes. A departing member remains one until the first change after it has left.
 func Change(o org.ChangeOptions, now time.Time) (Changed, error) {
-	if _, err := os.Stat(filepath.Join(o.Dir, filepath.Base(fingerprintFile))); err == nil {
+	if _, err := os.Stat(filepath.Join(o.Dir, config.FingerprintFile)); err == nil {
 		return Changed{}, usagef("%s is a node's own copy, because it has a %s; change the public directory, "+
-			"and then accept that", o.Dir, filepath.Base(fingerprintFile))
+			"and then accept that", o.Dir, config.FingerprintFile)
 	}
 	if !o.PlanOnly { // two changes that start from the same roster would lose one
 		lock := filepath.Join(o.Dir, lockFile)
@@ -125,7 +138,8 @@ func Change(o org.ChangeOptions, now time.Time) (Changed, error) {
 	after.settings["GP_BOOTSTRAPADDR"] = addEndpoints(slices.DeleteFunc(before.endpoints(), isGone), added)
 	files := []file{public(rosterFile, after.rosterText)}
 	if !maps.Equal(before.settings, after.settings) { // first, so that an interrupted change can be repeated
-		files = slices.Insert(files, 0, public(settingsFile, settingsHeader+formatSettings(after.settings)))
+		text := withBootstrap(before.settingsText, after.settings["GP_BOOTSTRAPADDR"])
+		files = slices.Insert(files, 0, public(settingsFile, text))
 	}
 	outcome.Dir, outcome.Applied, outcome.Files = filepath.Clean(o.Dir), !o.PlanOnly, namesOf(files)
 	outcome.RestartMachines = false // the nodes always follow a roster file

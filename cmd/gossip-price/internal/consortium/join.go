@@ -2,13 +2,16 @@ package consortium
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/config"
 )
 
 // acceptedDir contains the copy of the public directory that the node reads. Like all of a node's files, it is
@@ -16,7 +19,7 @@ import (
 const acceptedDir = "accepted"
 
 const (
-	fingerprintFile = acceptedDir + "/fingerprint.txt"
+	fingerprintFile = acceptedDir + "/" + config.FingerprintFile
 	localFile       = "node.env"
 )
 
@@ -80,11 +83,18 @@ func Join(n *Network, o JoinOptions, now time.Time) ([]string, error) {
 // Update replaces the accepted copy, before, with n. The node reloads the roster by itself. restart reports
 // whether anything else changed. New bootstrap nodes don't count, because new members dial the existing ones.
 func Update(before, n *Network) (restart bool, err error) {
+	feedsPath := filepath.Join(acceptedDir, feedsFile)
+	if n.config.SharedFeeds && !before.config.SharedFeeds {
+		if own, err := ReadFile(feedsPath); !errors.Is(err, fs.ErrNotExist) && own != n.feedsText {
+			return false, usagef("the shared feeds file would overwrite %s, which 'org join' didn't install; "+
+				"move that file, and accept again", feedsPath)
+		}
+	}
 	if err := replaceFiles(".", n.acceptedFiles()); err != nil {
 		return false, fmt.Errorf("install the change: %w", err)
 	}
-	if !n.config.SharedFeeds {
-		_ = os.Remove(filepath.Join(acceptedDir, feedsFile)) // a leftover file is harmless
+	if before.config.SharedFeeds && !n.config.SharedFeeds {
+		_ = os.Remove(feedsPath) // a leftover file is harmless
 	}
 	differs := func(name string) bool { return name != "GP_BOOTSTRAPADDR" && before.settings[name] != n.settings[name] }
 	return before.feedsText != n.feedsText || slices.ContainsFunc(sharedSettings, differs), nil

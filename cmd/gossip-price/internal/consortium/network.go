@@ -46,8 +46,10 @@ var plainValue = regexp.MustCompile(`^[\w,./:%+@=-]*$`)
 type Network struct {
 	Roster     *roster.Roster
 	rosterText string // normalized
-	settings   map[string]string
-	config     config.Config // the parsed settings
+
+	settingsText string // as written, with any comments
+	settings     map[string]string
+	config       config.Config // the parsed settings
 
 	feedsText    string              // empty unless the settings share a feeds file
 	hosts        map[string][]string // the hosts in the feeds file, and the secrets that each receives
@@ -130,7 +132,7 @@ func ReadFile(path string) (string, error) {
 }
 
 func parseNetwork(rosterText, settingsText string) (n *Network, err error) {
-	n = &Network{}
+	n = &Network{settingsText: settingsText}
 	if n.settings, err = parseSettings(strings.Split(settingsText, "\n")); err == nil {
 		n.config, err = checkShared(n.settings)
 	}

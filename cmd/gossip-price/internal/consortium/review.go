@@ -10,6 +10,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/org"
 )
 
 // Review describes everything that a party agrees to by accepting n, followed by any warnings and the
@@ -99,12 +100,17 @@ func dated(word string, date time.Time) string {
 	return " " + word + " " + global.RFC3339(date)
 }
 
+// HasUnsafeQuorum reports whether too few keys can sign a price, now or after a scheduled change.
+func (n *Network) HasUnsafeQuorum(now time.Time) bool {
+	return slices.ContainsFunc(n.Roster.PeriodsFrom(now), org.IsUnsafe)
+}
+
 func (n *Network) warnings(before *Network, now time.Time) (warnings []string) {
 	periods := n.Roster.PeriodsFrom(now)
 	for _, period := range periods {
 		members := len(period.Members)
 		quorum := fmt.Sprintf("the quorum is %d of %d%s", period.Quorum, members, dated("from", period.From))
-		if period.Quorum < roster.SafeQuorum(members) {
+		if org.IsUnsafe(period) {
 			warnings = append(warnings, quorum+", which is unsafe: too few keys are needed to sign a price")
 		} else if period.Quorum == members {
 			warnings = append(warnings, quorum+", so one offline node stops all prices")

@@ -31,6 +31,9 @@ any feeds file with the hosts that it sends your secrets to, and a fingerprint
 to compare with the other members. It writes your settings to node.env, and a
 Compose file that runs the node with its own Postgres database.
 
+In a consortium, ${NAME} in a feeds file reads only FEED_NAME, or the file that
+FEED_NAME_FILE names. Your other variables are out of its reach.
+
 For a key in a KMS or HSM, pass its location to --key. The node doesn't inherit
 your shell's credentials, so attach a cloud role to the host, or use --set.
 
@@ -39,7 +42,7 @@ shows what changed, and installs the change only if you pass --accept.`,
 		Example: `  gossip-price org join acme
   gossip-price org join acme --systemd --set GP_PRICERULE=median
   gossip-price org join acme --set GP_DATABASEURL=postgres://USER@HOST/DB
-  gossip-price org join acme --set FUND_TOKEN_FILE=token.txt
+  gossip-price org join acme --set FEED_FUND_TOKEN_FILE=token.txt
   gossip-price org join acme --key awskms://ALIAS --set AWS_REGION=eu-west-1
   gossip-price org join acme --accept FINGERPRINT`,
 		Args: cli.OneArg,
@@ -61,6 +64,11 @@ shows what changed, and installs the change only if you pass --accept.`,
 				"copied all of it, or review the directory without --accept", *accept, args[0])
 		}
 		if !consortium.HasJoined() {
+			if now := time.Now(); n.HasUnsafeQuorum(now) && !f.Changed("accept") { // another member chose it
+				fmt.Fprintln(env.Stdout, n.Review(nil, now))
+				return fmt.Errorf("the quorum is unsafe, so nothing was installed. Ask for a higher one or, to join "+
+					"anyway, add --accept %s", n.Fingerprint())
+			}
 			return join(c.Context(), env, n, args[0], o)
 		}
 		if slices.ContainsFunc([]string{"key", "password-file", "systemd", "set"}, f.Changed) {
