@@ -167,6 +167,22 @@ func TestJoinNeedsConsentToAnUnsafeQuorum(t *testing.T) { //nolint:paralleltest 
 	c.run(0, "WARNING:…1 of 4…unsafe", "org join ../acme --accept "+fingerprintIn(review))
 }
 
+func TestPublicDirectoryOfFiveMustStateItsQuorum(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	five := "org new five --members members.txt --member " + c.lines["delta"] + " --member " + c.keygen("epsilon", "")
+	fingerprint := fingerprintIn(c.run(0, "4 of 5", five))
+	stated := c.read("five/roster.txt")
+	unstated := strings.Replace(stated, "quorum=4\n", "", 1)
+	c.enter("alpha")
+	c.write("../five/roster.txt", unstated)
+	c.run(exitFailure, "safe quorum is 4", "org join ../five")
+
+	c.write("../five/roster.txt", stated)
+	c.run(0, "", "org join ../five")
+	c.write("accepted/roster.txt", unstated)
+	c.run(0, "Installed", "org join ../five --accept "+fingerprint)
+}
+
 func TestChangeKeepsCommentsInTheSettings(t *testing.T) { //nolint:paralleltest // changes the working directory
 	c := newConsortium(t)
 	const note = "# Agreed at the first meeting.\nGP_MAXDEVIATION=0.5%\n"

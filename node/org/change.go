@@ -168,7 +168,11 @@ func (d *orgDir) dateToCancel(date time.Time) (time.Time, error) {
 
 func editRoster(old rosterText, o ChangeOptions, newMembers []newMember, date time.Time) (rosterText, error) {
 	if o.Cancel {
-		return old.withoutDate(date)
+		edited, err := old.withoutDate(date)
+		if err != nil {
+			return rosterText{}, err
+		}
+		return edited.withQuorum(edited.At(date).Quorum, date) // so that the file states it
 	}
 	leaving, err := old.findMembers(o.Remove, date)
 	if err != nil {

@@ -1,6 +1,7 @@
 package org_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -100,5 +101,31 @@ func TestNewNodeInheritsSecretFiles(t *testing.T) {
 	change(t, dir, request("node5", "", 0))
 	for _, name := range []string{"GP_NETWORKKEY", "GP_DATABASEURL"} {
 		wantText(t, read(t, dir)["node5.env"], "\n"+name+"_FILE=/run/"+name+"\n")
+	}
+}
+
+func TestDirectoryOfSevenMustStateItsQuorum(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 7).Dir
+	replace(t, dir, "network.env", "GP_MINIMUMSIGNERCOUNT=5\n", "")
+	replace(t, dir, "roster.txt", "quorum=5\n", "")
+	_ = expectRejected(t, dir, request("a", "node1", 0), "safe quorum is 5")
+	if _, err := org.ReadNetwork(dir, morning()); !errors.Is(err, roster.ErrNoQuorum) {
+		t.Errorf("ReadNetwork: got %v, want %v", err, roster.ErrNoQuorum)
+	}
+}
+
+// The quorum is only in network.env, which most readers don't have.
+func TestEveryChangeStatesTheQuorumInTheRoster(t *testing.T) {
+	t.Parallel()
+	for _, o := range []org.ChangeOptions{request("a", "node2", 0), cancellation(0)} {
+		dir := newOrg(t, 7).Dir
+		replace(t, dir, "roster.txt", "quorum=5\n", "")
+		replace(t, dir, "roster.txt", " # node1", " until=2026-12-24T12:00:00Z # node1")
+		change(t, dir, o)
+		parsed, err := roster.Parse(strings.NewReader(read(t, dir)["roster.txt"]), 0)
+		if err != nil || parsed.At(morning()).Quorum != 5 {
+			t.Errorf("%+v: got the error %v, want a quorum of 5 in:\n%s", o, err, read(t, dir)["roster.txt"])
+		}
 	}
 }

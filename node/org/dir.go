@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -65,10 +64,11 @@ func readDir(dir string, now time.Time, others ...string) (*orgDir, error) {
 		return nil, fmt.Errorf("%s: GP_FETCHPRICEINTERVAL=%q: expected whole seconds, such as 10m",
 			networkFile, intervalText)
 	}
-	quorumText := cmp.Or(settings["GP_MINIMUMSIGNERCOUNT"], strconv.Itoa(defaults.MinimumSignerCount))
-	quorum, err := input.Int(quorumText, 1, consensus.MaxSigners)
-	if err != nil {
-		return nil, fmt.Errorf("%s: GP_MINIMUMSIGNERCOUNT=%q: %w", networkFile, quorumText, err)
+	quorum := 0 // not stated
+	if text := settings["GP_MINIMUMSIGNERCOUNT"]; text != "" {
+		if quorum, err = input.Int(text, 1, consensus.MaxSigners); err != nil {
+			return nil, fmt.Errorf("%s: GP_MINIMUMSIGNERCOUNT=%q: %w", networkFile, text, err)
+		}
 	}
 	parsed, err := parseRoster(files[rosterFile], quorum)
 	if err != nil {

@@ -105,9 +105,9 @@ func (p *party) send(others ...*party) {
 
 // join sets up and starts a member's node, and returns the fingerprint that it saw.
 func (c *consortium) join(p *party) string {
-	review := p.run(c.guide("consortium", "--set FUND_TOKEN_FILE") +
+	review := p.run(c.guide("consortium", "--set FEED_FUND_TOKEN_FILE") +
 		" --systemd --set GP_PRICEURL=http://127.0.0.1:1 --set GP_APIADDR=" + p.api)
-	p.find(`host +http://127.0.0.1:\d+ receives FUND_TOKEN\n`, review)
+	p.find(`host +http://127.0.0.1:\d+ receives FEED_FUND_TOKEN\n`, review)
 	p.startNode()
 	c.members = append(c.members, p)
 	return p.find(`Fingerprint: (\S+)`, review)

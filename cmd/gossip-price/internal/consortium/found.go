@@ -59,7 +59,7 @@ func Found(dir, name string, memberLines, set []string, feedsPath string) (*Netw
 	if _, err := checkShared(settings); err != nil {
 		return nil, usagef("%v", err)
 	}
-	n, err := parseNetwork(rosterText, formatSettings(settings))
+	n, err := parseNetwork(rosterText, formatSettings(settings), 0)
 	if err == nil && feedsPath != "" {
 		n.feedsText, err = ReadFile(feedsPath)
 	}

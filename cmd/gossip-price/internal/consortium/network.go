@@ -68,7 +68,7 @@ func IsPublic(dir string) bool {
 
 // Read reads and validates a public directory.
 func Read(dir string) (*Network, error) {
-	n, err := readDir(dir)
+	n, err := readDir(dir, 0)
 	if err == nil {
 		err = n.checkFeeds()
 	}
@@ -80,7 +80,7 @@ func Read(dir string) (*Network, error) {
 
 // ReadAccepted reads the copy that the node in the current directory uses.
 func ReadAccepted() (*Network, error) {
-	n, err := readDir(acceptedDir)
+	n, err := readDir(acceptedDir, roster.DefaultQuorum) // if it states none, only an update can fix that
 	if err != nil {
 		return nil, fmt.Errorf("read network in %s: %w", acceptedDir, err)
 	}
@@ -88,7 +88,8 @@ func ReadAccepted() (*Network, error) {
 	return n, nil
 }
 
-func readDir(dir string) (*Network, error) {
+// readDir passes quorum to roster.Parse.
+func readDir(dir string, quorum int) (*Network, error) {
 	read := func(name string) (string, error) {
 		path := filepath.Join(dir, name)
 		info, err := os.Lstat(path)
@@ -103,7 +104,7 @@ func readDir(dir string) (*Network, error) {
 	if err := cmp.Or(rosterErr, err); err != nil {
 		return nil, err
 	}
-	n, err := parseNetwork(rosterText, settingsText)
+	n, err := parseNetwork(rosterText, settingsText, quorum)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +132,7 @@ func ReadFile(path string) (string, error) {
 	return text, nil
 }
 
-func parseNetwork(rosterText, settingsText string) (n *Network, err error) {
+func parseNetwork(rosterText, settingsText string, quorum int) (n *Network, err error) {
 	n = &Network{settingsText: settingsText}
 	if n.settings, err = parseSettings(strings.Split(settingsText, "\n")); err == nil {
 		n.config, err = checkShared(n.settings)
@@ -141,7 +142,7 @@ func parseNetwork(rosterText, settingsText string) (n *Network, err error) {
 	}
 	n.rosterText, err = roster.Normalize(strings.NewReader(rosterText))
 	if err == nil {
-		n.Roster, err = roster.Parse(strings.NewReader(n.rosterText), config.Default().MinimumSignerCount)
+		n.Roster, err = roster.Parse(strings.NewReader(n.rosterText), quorum)
 	}
 	if err == nil {
 		err = n.Roster.Check(time.Now())
