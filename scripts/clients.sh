@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Lints, type-checks and tests the TypeScript and Python clients. It also installs them and the Go client outside the
 # checkout, and runs their guide against a devnet.
-# usage: [FULL=true] scripts/clients.sh
+# usage: scripts/clients.sh
 #
 # It needs Go, Chromium, Node.js and Python 3.11. The package supports Node.js 20 and later, but these checks also
 # run on 18.18, so that Debian 12's version is enough. Set PYTHON to use an interpreter other than /usr/bin/python3.
@@ -16,13 +16,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 readonly ROOT=$PWD PYTHON=${PYTHON:-/usr/bin/python3}
 export PYTHONDONTWRITEBYTECODE=1 PYTHONUNBUFFERED=1
 export npm_config_audit=false npm_config_fund=false npm_config_prefer_offline=true npm_config_update_notifier=false
-# The clients also run against a release's devnet. By default that is the latest release, which other checks build anyway.
-RELEASE=$(recorded_releases | tail -n 1) TEST_RELEASE_IS_OLD=false
-if [ "${FULL:-}" = true ]; then
-  # The last release that can't stream a list of pairs or list pending prices, so it tests the clients' fallbacks.
-  RELEASE=fab73d3 TEST_RELEASE_IS_OLD=true
-fi
-export TEST_RELEASE_IS_OLD
+RELEASE=$(latest_release) # the clients also run against its devnet, and run its guide's programs
 readonly RELEASED=${XDG_CACHE_HOME:-$HOME/.cache}/gossip-price/gossip-price-$RELEASE
 servers=() example=''
 
@@ -84,7 +78,7 @@ build_release() {
   go build -C "$source" -o "$RELEASED" ./cmd/gossip-price
 }
 
-# start_servers starts a devnet, its mirror and a release's devnet, and exports the TEST_ variables for the tests.
+# start_servers starts a devnet, its mirror and the release's devnet, and exports the TEST_ variables for the tests.
 start_servers() {
   local data=$tmp/.gossip-price/devnet
   local devnet=(devnet --api 127.0.0.1:0 --interval 2s --pairs 'ETH-USD,BTC-USD,SOL-USD'
@@ -161,7 +155,7 @@ run_install() {
 install_package() {
   say "npm pack and npm install"
   cd "$tmp/clone"
-  run_install "$(released_examples 79194bf 'mkdir -p')" # every release since 294d75b has these commands
+  run_install "$(released_examples 'mkdir -p')"
   rm -r "$tmp/price-demo"
   run_install "$(local_block docs/guides/clients.md 'mkdir -p')"
   # The released READMEs run npm pack without a destination, as the guide just did, and install this file.
@@ -202,19 +196,14 @@ check_typescript() {
   stop "$example"
   expect 'Z [0-9.]+$' "$(node history.mjs)"
   timeout 120 node settle.mjs | cut -d ' ' -f 2- | "$TEST_BINARY" verify --signers "$TEST_ROSTER" --network devnet
-  if [ "$TEST_RELEASE_IS_OLD" = true ]; then
-    sed "s|$TEST_URL|$TEST_RELEASE_URL|; s|timeout(15 \* 60_000)|timeout(5000)|" settle.mjs >settle-release.mjs
-    timeout 60 node settle-release.mjs >settle.log 2>&1 && die "the loop settled on a node that doesn't report finality"
-    expect "doesn't report finality" "$(head -n 1 settle.log)"
-  fi
   expect '^malformed - id does not match' "$(node verify.mjs)"
 }
 
-# released_examples prints code blocks of a release's guide, with the devnet's URL: released_examples COMMIT TEXT...
+# released_examples prints code blocks of the release's guide, with the devnet's URL: released_examples TEXT...
 released_examples() {
-  local text guide=$tmp/guide-$1
-  trusted_git -C "$ROOT" show "$1:docs/guides/clients.md" | sed "s|http://127.0.0.1:9000|$TEST_URL|g; s|~/|$tmp/|g" >"$guide"
-  for text in "${@:2}"; do block "$guide" "$text"; done
+  local text guide=$tmp/released-guide
+  trusted_git -C "$ROOT" show "$RELEASE:docs/guides/clients.md" | sed "s|http://127.0.0.1:9000|$TEST_URL|g; s|~/|$tmp/|g" >"$guide"
+  for text; do block "$guide" "$text"; done
 }
 
 # check_script runs a command that prints a price with the Python client: check_script COMMAND
@@ -240,9 +229,8 @@ install_python_package() {
   local commands command
   "$PYTHON" -m pip wheel -q --no-index --no-build-isolation --no-deps --wheel-dir "$tmp/clone" "$tmp/clone/deploy/python"
   commands=$(
-    released_examples 4e40a08 'pip install' &&
-      echo 'pip install -e ./docs/examples/python' &&
-      released_examples 79194bf 'pip install' &&
+    echo 'pip install ./docs/examples/python' &&
+      released_examples 'pip install' &&
       local_block docs/guides/clients.md 'pip install'
   )
   commands=$(tac <<<"$commands" | awk '!seen[$0]++' | tac) # a repeated command runs only in its last position
@@ -259,8 +247,7 @@ check_python() {
   say "Python: the guide"
   cd "$ROOT"
   check_script "$(local_block docs/guides/clients.md 'python3 deploy/')"
-  check_script "$(released_examples 4e40a08 'python3 docs/')"
-  check_script "$(released_examples 79194bf 'python3 deploy/')"
+  check_script "$(released_examples 'python3 deploy/')"
   install_python_package
   cd "$tmp/price-demo"
   local_block docs/guides/clients.md 'from pathlib' >example.py
@@ -291,27 +278,21 @@ check_released_programs() {
   say "programs for the released clients"
   cd "$tmp/price-demo"
   cp "$ROOT/deploy/typescript/test/released-program.mts" "$ROOT/deploy/python/released_program.py" .
-  released_examples fab73d3 "${start[@]}" 'for await (const { roundTime' >released-fab73d3.mts
-  released_examples 6837c82 "${start[@]}" 'const time' 'for await (const update' >released-6837c82.mts
-  released_examples 4e40a08 "${start[@]}" 'const time' 'const tradeTime' >released-4e40a08.mts
-  released_examples 79194bf "${start[@]}" 'const time' 'const tradeTime' >released-79194bf.mts
-  # This program is endless, so only its types are checked. Release 79194bf has the same one.
-  released_examples 4e40a08 'from pathlib' 'from datetime' >released_4e40a08.py
-  released_examples fab73d3 'from pathlib' >released_fab73d3.py
-  released_examples 6837c82 'from pathlib' 'from datetime' | sed '/update/d' >released_6837c82.py # without the first endless loop
+  released_examples "${start[@]}" 'for await (const { roundTime' >released-stream.mts
+  released_examples "${start[@]}" 'const time' 'const tradeTime' 'for await (const update' >released-history.mts
+  released_examples 'from pathlib' >released_stream.py
+  released_examples 'from pathlib' 'from datetime' | sed '/update/d' >released_history.py # without the first endless loop
   "$ROOT/deploy/typescript/node_modules/.bin/tsc" --strict --module nodenext --target es2022 released-*.mts
   # This passes only if the installed package has types.
   "$PYTHON" -m mypy --strict --cache-dir "$tmp/mypy" --python-executable "$python" released_*.py example.py more.py
   node released-program.mjs
   "$python" released_program.py
-  timeout 120 node released-4e40a08.mjs
-  timeout 120 node released-79194bf.mjs
-  first_lines 4 node released-fab73d3.mjs
-  first_lines 3 "$python" released_fab73d3.py
-  start_example node released-6837c82.mjs
-  await_line '^BTC-USD [0-9.]+$'
+  first_lines 4 node released-stream.mjs
+  first_lines 3 "$python" released_stream.py
+  start_example node released-history.mjs
+  wait_for 120 "the example has settled, and streams" grep -qE '^BTC-USD [0-9.]+$' "$tmp/output"
   stop "$example"
-  start_example "$python" released_6837c82.py
+  start_example "$python" released_history.py
   await_line '^BTC-USD [0-9.]+$'
   stop "$example"
 }

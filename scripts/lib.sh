@@ -45,6 +45,9 @@ recorded_releases() {
     die "a release is missing from this clone: run git fetch --unshallow"
 }
 
+# latest_release prints the commit of the only release that the checks build, and compare today's behavior with.
+latest_release() { recorded_releases | tail -n 1; }
+
 # can_install reports whether the script can install missing packages, which needs root and apt.
 can_install() { [ "$(id -u)" = 0 ] && have apt-get; }
 

@@ -35,7 +35,7 @@ jobs:
       GOLANGCI_LINT_CACHE: /cache/lint
     steps:
       - uses: actions/checkout@v7
-        with: {fetch-depth: 0} # lint, clients and upgrade build the released commits
+        with: {fetch-depth: 0} # several steps build the latest release
       - uses: actions/cache@v5
         with: # one cache per step, because the steps compile with different flags
           path: /cache
@@ -55,6 +55,7 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
+        with: {fetch-depth: 0} # it builds the latest release
       - uses: actions/setup-go@v7
         with: {go-version-file: go.mod, cache: false}
       # As root, the test runs each party as a different user. Compose 2.38 sometimes fails a build with Bake.

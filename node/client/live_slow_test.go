@@ -35,8 +35,7 @@ func TestLiveServers(t *testing.T) {
 			for p, err := range c.Range(ctx, "ETH-USD", time.Time{}, time.Now().AddDate(9000, 0, 0)) {
 				listed = append(listed, must(p, err))
 			}
-			isOld := server == "TEST_RELEASE_URL" && os.Getenv("TEST_RELEASE_IS_OLD") == "true"
-			if !isOld && !slices.ContainsFunc(listed, func(p client.Price) bool { return p.ID == streamed.ID }) {
+			if !slices.ContainsFunc(listed, func(p client.Price) bool { return p.ID == streamed.ID }) {
 				t.Errorf("the range has %v, want it to include the streamed %v", listed, streamed)
 			}
 			err := lastError(c.Range(ctx, "NONE-USD", time.Time{}, time.Now()))
@@ -46,8 +45,8 @@ func TestLiveServers(t *testing.T) {
 
 			oldest := listed[len(listed)-1]
 			p, final, err := c.At(ctx, "ETH-USD", oldest.RoundTime.Add(time.Second))
-			if p.ID != oldest.ID || final == isOld {
-				t.Errorf("At = %v, %t, %v; want %v, %t", p, final, err, oldest, !isOld)
+			if p.ID != oldest.ID || !final {
+				t.Errorf("At = %v, %t, %v; want %v, true", p, final, err, oldest)
 			}
 			verify := exec.CommandContext(ctx, os.Getenv("TEST_BINARY"), "verify", "--signers", os.Getenv("TEST_ROSTER"), "--network", "devnet")
 			verify.Stdin = bytes.NewReader(p.Row())

@@ -17,7 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// Every route, parameter and field in a release's OpenAPI document must still exist, with the same type.
+// Every route, parameter and field in the latest release's OpenAPI document must still exist, with the same type.
 func TestReleasedAPISchemaRemains(t *testing.T) {
 	t.Parallel()
 	server, err := api.Listen(t.Context(), api.Options{Addr: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler)})
@@ -43,11 +43,9 @@ func TestReleasedAPISchemaRemains(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	forEachRelease(t, func(t *testing.T, r release) {
-		if lost := missing("", parse(t, r.read(t, "answers/openapi.json")), parse(t, text)); len(lost) > 0 {
-			t.Errorf("want the released schema, but these parts are gone or changed:\n%s", strings.Join(lost, "\n"))
-		}
-	})
+	if lost := missing("", parse(t, latest.read(t, "answers/openapi.json")), parse(t, text)); len(lost) > 0 {
+		t.Errorf("want the released schema, but these parts are gone or changed:\n%s", strings.Join(lost, "\n"))
+	}
 }
 
 func parse(t *testing.T, text []byte) (value any) {
@@ -131,47 +129,43 @@ func TestReleasedMetricsAndChecksRemain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	forEachRelease(t, func(t *testing.T, r release) {
-		recorded := r.read(t, "answers/metrics.txt")
-		metrics, checks := metricType.FindAllSubmatch(recorded, -1), checkName.FindAllSubmatch(recorded, -1)
-		if len(metrics) < 30 || len(checks) < 10 {
-			t.Errorf("%d metrics and %d checks are recorded, want at least 30 and 10", len(metrics), len(checks))
+	recorded := latest.read(t, "answers/metrics.txt")
+	metrics, checks := metricType.FindAllSubmatch(recorded, -1), checkName.FindAllSubmatch(recorded, -1)
+	if len(metrics) < 30 || len(checks) < 10 {
+		t.Errorf("%d metrics and %d checks are recorded, want at least 30 and 10", len(metrics), len(checks))
+	}
+	for _, m := range metrics {
+		if row := fmt.Sprintf("| `%s` | %s |", m[1], m[2]); !strings.Contains(string(documented), row) {
+			t.Errorf("metrics.md is missing the released metric %s", row)
 		}
-		for _, m := range metrics {
-			if row := fmt.Sprintf("| `%s` | %s |", m[1], m[2]); !strings.Contains(string(documented), row) {
-				t.Errorf("metrics.md is missing the released metric %s", row)
-			}
+	}
+	for _, m := range checks {
+		row := fmt.Sprintf("`gossip_price_check` \\| gauge \\|[^|]* %s[, ]", m[1])
+		if !regexp.MustCompile(row).Match(documented) {
+			t.Errorf("metrics.md is missing the released check %s", m[1])
 		}
-		for _, m := range checks {
-			row := fmt.Sprintf("`gossip_price_check` \\| gauge \\|[^|]* %s[, ]", m[1])
-			if !regexp.MustCompile(row).Match(documented) {
-				t.Errorf("metrics.md is missing the released check %s", m[1])
-			}
-		}
-	})
+	}
 }
 
 // Every function, event and error of a released contract must still exist, with the same types.
 func TestReleasedContractABIsRemain(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r release) {
-		for _, name := range []string{"GossipPrice.json", "PriceFeed.json"} {
-			today, err := os.ReadFile(root + "/deploy/contracts/" + name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			current := signatures(t, today)
-			released := signatures(t, r.read(t, "contracts/"+name))
-			if len(released) < 5 {
-				t.Errorf("%s had %d functions, events and errors, want at least 5", name, len(released))
-			}
-			for _, signature := range released {
-				if !slices.Contains(current, signature) {
-					t.Errorf("%s is missing the released %s", name, signature)
-				}
+	for _, name := range []string{"GossipPrice.json", "PriceFeed.json"} {
+		today, err := os.ReadFile(root + "/deploy/contracts/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		current := signatures(t, today)
+		released := signatures(t, latest.read(t, "contracts/"+name))
+		if len(released) < 5 {
+			t.Errorf("%s had %d functions, events and errors, want at least 5", name, len(released))
+		}
+		for _, signature := range released {
+			if !slices.Contains(current, signature) {
+				t.Errorf("%s is missing the released %s", name, signature)
 			}
 		}
-	})
+	}
 }
 
 // signatures lists the entries of a contract's ABI. It omits the constructor, which may change between versions.

@@ -36,7 +36,7 @@ type clientPackage struct {
 	fix      string   // how to raise the version
 }
 
-// clientContent is what a client ships. A release's clients.json has one for each client's directory.
+// clientContent is what a client ships. The latest release's clients.json has one for each client's directory.
 type clientContent struct {
 	Version string            `json:"version"`
 	Files   map[string]string `json:"files"` // name -> SHA-256, with LF line endings
@@ -45,9 +45,8 @@ type clientContent struct {
 // Package managers decide by the version. If it is the same, "pip install --upgrade" succeeds and keeps the old code.
 func TestChangedClientHasAHigherVersion(t *testing.T) {
 	t.Parallel()
-	last := releases[len(releases)-1]
 	var recorded map[string]clientContent
-	if err := json.Unmarshal(last.read(t, "clients.json"), &recorded); err != nil {
+	if err := json.Unmarshal(latest.read(t, "clients.json"), &recorded); err != nil {
 		t.Fatal(err)
 	}
 	for _, client := range clientPackages {
@@ -55,7 +54,7 @@ func TestChangedClientHasAHigherVersion(t *testing.T) {
 		changed := changedFiles(released.Files, today.Files)
 		if len(changed) > 0 && slices.Compare(versionNumbers(t, today.Version), versionNumbers(t, released.Version)) <= 0 {
 			t.Errorf("%s differs from release %s in %s, but its version is %s, want more than %s: %s",
-				client.dir, last.commit, strings.Join(changed, ", "), today.Version, released.Version, client.fix)
+				client.dir, latest.commit, strings.Join(changed, ", "), today.Version, released.Version, client.fix)
 		}
 	}
 }

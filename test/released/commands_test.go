@@ -1,7 +1,6 @@
 package released_test
 
 import (
-	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -31,66 +30,40 @@ func flagsIn(help string) map[string]string {
 // The test reads --help, whose wording may change.
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r release) {
-		r.slowUnlessNewest(t)
-		pages, err := os.ReadDir(r.path("help"))
-		if err != nil {
-			t.Fatal(err)
+	pages, err := os.ReadDir(latest.path("help"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	program, count := currentProgram(t), 0
+	for _, page := range pages {
+		words := strings.Split(strings.TrimSuffix(page.Name(), ".txt"), "_")
+		command := strings.Join(words, " ")
+		help, code := run(t, program, "", nil, append(words[1:], "--help")...)
+		// For an unknown command, the program may print the help of its parent.
+		if code != 0 || !strings.Contains(help, "Usage:\n  "+command) {
+			t.Errorf("%s --help exited with %d, want 0 and the command's usage:\n%s", command, code, help)
+			continue
 		}
-		program, count := currentProgram(t), 0
-		for _, page := range pages {
-			words := strings.Split(strings.TrimSuffix(page.Name(), ".txt"), "_")
-			command := strings.Join(words, " ")
-			help, code := run(t, program, "", nil, append(words[1:], "--help")...)
-			// For an unknown command, the program may print the help of its parent.
-			if code != 0 || !strings.Contains(help, "Usage:\n  "+command) {
-				t.Errorf("%s --help exited with %d, want 0 and the command's usage:\n%s", command, code, help)
-				continue
-			}
-			today := flagsIn(help)
-			for flag, released := range flagsIn(string(r.read(t, "help/"+page.Name()))) {
-				count++
-				current, found := today[flag]
-				if !found {
-					t.Errorf("%s is missing the released flag %s", command, flag)
-				} else if !strings.HasSuffix(current, released) || strings.HasSuffix(current, "VALUE") != strings.HasSuffix(released, "VALUE") {
-					t.Errorf("%s: %s has the form %q, want the released form %q", command, flag, current, released)
-				}
+		today := flagsIn(help)
+		for flag, released := range flagsIn(string(latest.read(t, "help/"+page.Name()))) {
+			count++
+			current, found := today[flag]
+			if !found {
+				t.Errorf("%s is missing the released flag %s", command, flag)
+			} else if !strings.HasSuffix(current, released) || strings.HasSuffix(current, "VALUE") != strings.HasSuffix(released, "VALUE") {
+				t.Errorf("%s: %s has the form %q, want the released form %q", command, flag, current, released)
 			}
 		}
-		if len(pages) < 20 || count < 60 {
-			t.Errorf("%d commands and %d flags are recorded, want at least 20 and 60", len(pages), count)
-		}
-	})
-}
-
-// The test compares the defaults, and the settings that result from the env files of "org new".
-func TestReleasedSettingsKeepTheirValues(t *testing.T) {
-	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r release) {
-		for recorded, settings := range map[string][]string{
-			"settings.json":     nil,
-			"org-settings.json": environment(t, r.path("org"), "network.env", "node1.env"),
-		} {
-			var released map[string]any
-			if err := json.Unmarshal(r.read(t, recorded), &released); err != nil || len(released) < 25 {
-				t.Fatalf("%s has %d settings (error: %v), want at least 25", recorded, len(released), err)
-			}
-			if r.ipv4Only { // release 64e38eb listens on IPv4 only
-				released["GP_CONNECTIONADDR"] = "/ip4/0.0.0.0/tcp/8000,/ip6/::/tcp/8000"
-			}
-			current := mustRun(t, currentProgram(t), "", settings, "config", "--json")
-			if lost := missing("", released, parse(t, []byte(current))); len(lost) > 0 {
-				t.Errorf("%s: gone or changed:\n%s", recorded, strings.Join(lost, "\n"))
-			}
-		}
-	})
+	}
+	if len(pages) < 20 || count < 60 {
+		t.Errorf("%d commands and %d flags are recorded, want at least 20 and 60", len(pages), count)
+	}
 }
 
 func TestVerifyAcceptsReleasedRowFormats(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
-		r.slowUnlessNewest(t)
+		r.slowUnlessLatest(t)
 		verify := func(want int, signers, file string) {
 			t.Helper()
 			out, code := run(t, currentProgram(t), r.path("."), nil,
@@ -106,7 +79,7 @@ func TestVerifyAcceptsReleasedRowFormats(t *testing.T) {
 			verify(0, setting(t, r.nodeSettings(t), "GP_SIGNERS"), file)
 		}
 		verify(1, "org/roster.txt", "rows/prices.csv") // these members did not sign the rows
-		if r.datedRoster {
+		if r.since(secondRelease) {
 			verify(0, "shelved/roster.txt", "rows/prices.csv") // the rows are older than its change
 		}
 	})
@@ -153,17 +126,15 @@ func (r release) serveResponses(t *testing.T) string {
 
 func TestCommandsReadReleasedNodeResponses(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r release) {
-		node := r.serveResponses(t)
-		for command, want := range map[string]string{
-			"status": recordedPair, "healthcheck --ready": "", "why latest": recordedPair, "prices --limit 3": recordedPair,
-		} {
-			out := mustRun(t, currentProgram(t), "", nil, append(strings.Fields(command), "--url", node)...)
-			if !strings.Contains(out, want) {
-				t.Errorf("%s does not print %q:\n%s", command, want, out)
-			}
+	node := latest.serveResponses(t)
+	for command, want := range map[string]string{
+		"status": recordedPair, "healthcheck --ready": "", "why latest": recordedPair, "prices --limit 3": recordedPair,
+	} {
+		out := mustRun(t, currentProgram(t), "", nil, append(strings.Fields(command), "--url", node)...)
+		if !strings.Contains(out, want) {
+			t.Errorf("%s does not print %q:\n%s", command, want, out)
 		}
-	})
+	}
 }
 
 // outputs runs the commands with machine-readable output against the release's recorded database and responses. It
@@ -181,12 +152,10 @@ func (r release) outputs(t *testing.T, program string) map[string]string {
 		"output/verify.jsonl":   "verify answers/prices.json --json --signers " + setting(t, r.nodeSettings(t), "GP_SIGNERS"),
 		"output/keygen.jsonl":   "keygen --from node.key --json",
 		"output/status.jsonl":   "status --json" + node,
-	}
-	if r.candles {
-		commands["output/candles.jsonl"] = "candles --all --every 1m --json" + database
-		commands["output/candles.csv"] = "candles --all --every 1m --csv" + database
-		commands["output/pairs.jsonl"] = "pairs --json" + node
-		commands["output/pairs.csv"] = "pairs --csv" + node
+		"output/candles.jsonl":  "candles --all --every 1m --json" + database,
+		"output/candles.csv":    "candles --all --every 1m --csv" + database,
+		"output/pairs.jsonl":    "pairs --json" + node,
+		"output/pairs.csv":      "pairs --csv" + node,
 	}
 	dir := r.copyOf(t, ".")
 	if err := os.Chmod(filepath.Join(dir, "node.key"), 0o600); err != nil {
@@ -200,28 +169,25 @@ func (r release) outputs(t *testing.T, program string) map[string]string {
 	return outputs
 }
 
-// The test compares the current JSON and CSV output with each release's. Fields may be added, and columns may be
+// The test compares the current JSON and CSV output with the latest release's. Fields may be added, and columns may be
 // appended.
 func TestOutputKeepsReleasedFieldsAndColumns(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r release) {
-		r.slowUnlessNewest(t)
-		for name, out := range r.outputs(t, currentProgram(t)) {
-			released := strings.Split(strings.TrimSpace(string(r.read(t, name))), "\n")
-			current := strings.Split(strings.TrimSpace(out), "\n")
-			if len(current) != len(released) {
-				t.Errorf("%s has %d lines, want %d as released:\n%s", name, len(current), len(released), out)
-				continue
-			}
-			for i := range released {
-				if path.Ext(name) == ".csv" {
-					if !strings.HasPrefix(current[i]+",", released[i]+",") {
-						t.Errorf("%s, line %d:\n%s\nwant it to start with\n%s", name, i+1, current[i], released[i])
-					}
-				} else if lost := missing("", parse(t, []byte(released[i])), parse(t, []byte(current[i]))); len(lost) > 0 {
-					t.Errorf("%s, line %d: gone or changed:\n%s", name, i+1, strings.Join(lost, "\n"))
+	for name, out := range latest.outputs(t, currentProgram(t)) {
+		released := strings.Split(strings.TrimSpace(string(latest.read(t, name))), "\n")
+		current := strings.Split(strings.TrimSpace(out), "\n")
+		if len(current) != len(released) {
+			t.Errorf("%s has %d lines, want %d as released:\n%s", name, len(current), len(released), out)
+			continue
+		}
+		for i := range released {
+			if path.Ext(name) == ".csv" {
+				if !strings.HasPrefix(current[i]+",", released[i]+",") {
+					t.Errorf("%s, line %d:\n%s\nwant it to start with\n%s", name, i+1, current[i], released[i])
 				}
+			} else if lost := missing("", parse(t, []byte(released[i])), parse(t, []byte(current[i]))); len(lost) > 0 {
+				t.Errorf("%s, line %d: gone or changed:\n%s", name, i+1, strings.Join(lost, "\n"))
 			}
 		}
-	})
+	}
 }

@@ -47,10 +47,11 @@ func memberEnvironment(t *testing.T, member string) []string {
 		"GP_SIGNERS=accepted/roster.txt", "GP_KEYFILE=node.key")
 }
 
-// memberSettings returns what "config --json" prints in a member's directory.
-func memberSettings(t *testing.T, program, member string) []byte {
+// checkMemberSettings compares the settings in a member's directory with a recorded file.
+func (r release) checkMemberSettings(t *testing.T, file, member string) {
 	t.Helper()
-	return []byte(mustRun(t, program, member, memberEnvironment(t, member), "config", "--json"))
+	settings := memberEnvironment(t, member)
+	checkSettings(t, member, settings, r.recordedSettings(t, file, settings))
 }
 
 // checkAccepted checks that a member's "accepted" directory has a fingerprint, both as stored and by the
@@ -94,7 +95,7 @@ func TestConsortiumMemberKeepsItsSettings(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
 		member, _ := r.restoreConsortium(t, "consortium", "member")
-		checkFields(t, r.read(t, "consortium/settings.json"), memberSettings(t, currentProgram(t), member))
+		r.checkMemberSettings(t, "consortium/settings.json", member)
 	})
 }
 

@@ -1,3 +1,3 @@
-// Package released tests the code for compatibility with every release: its stored files, peer messages
-// and command output. The slow tests also run released and current binaries together.
+// Package released tests the two compatibility promises: the stored data of every release opens whole, and today's
+// program behaves like the latest release. The slow tests also run that release's binary together with today's.
 package released

@@ -16,15 +16,13 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-// A node of 2ebcaa2 runs with three nodes that have a feeds file. The released node accepts a pair that only the
+// A released node without a feeds file runs with three current nodes that have one. It accepts a pair that only the
 // others can price, and its direct price counts toward a quorum with their converted ones.
 func TestReleasedNodeSignsWithFeedsFileNodes(t *testing.T) {
 	t.Parallel()
-	program := release{commit: "2ebcaa2"}.program(t)
-	awaitTurn(t)
 	c := newNetwork(t, currentProgram(t))
 	released := c.Nodes[1]
-	released.Program = program
+	released.Program = releasedProgram(t)
 
 	replay, err := source.NewReplay(source.Recorded(), []price.Pair{"ETH-USD", "ETH-USDT", "USDT-USD"}, time.Minute, time.Now)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -46,7 +47,7 @@ func serveFeeds(t *testing.T) string {
 		book := func(mid int, at int64) string {
 			return fmt.Sprintf(`{"bid": "%d", "ask": "%d", "timestamp": "%d"}`, mid-1, mid+1, at)
 		}
-		response, found := map[string]string{
+		responses := map[string]string{
 			"GET /nav/acme Bearer secret":       nav,
 			"GET /nav":                          nav,
 			`POST /book {"market": "GOLD/EUR"}`: `{"bid": 1999, "ask": 2003}`,
@@ -70,7 +71,9 @@ func serveFeeds(t *testing.T) string {
 			"GET /bitstamp/api/v2/ticker/ethusd/":   book(3004, now),
 			"GET /bitstamp/api/v2/ticker/wethusd/":  book(2994, now),
 			"GET /bitstamp/api/v2/ticker/quietusd/": book(500, now-3600),
-		}[request]
+		}
+		maps.Copy(responses, poolResponses())
+		response, found := responses[request]
 		if !found {
 			t.Logf("the mock has no response for: %s", request)
 			http.NotFound(w, r)
@@ -169,7 +172,7 @@ func checkPrices(t *testing.T, recorded []byte, dir string, settings []string) {
 func TestFeedsFileYieldsSamePrices(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
-		r.slowUnlessNewest(t)
+		r.slowUnlessLatest(t)
 		names := []string{"feeds"}
 		if r.since(fourthRelease) {
 			names = append(names, "units", "halts")

@@ -27,7 +27,7 @@ const (
 // journals returns the directories with recorded journals, and the number of pending prices in each.
 func (r release) journals() map[string]int {
 	pending := map[string]int{"stopped": unstored, "killed": unstored}
-	if r.datedRoster {
+	if r.since(secondRelease) {
 		pending["shelved"] = unstored - shelved
 	}
 	return pending

@@ -13,7 +13,7 @@ import (
 func TestKeystoreKeepsAddressAndPeerID(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
-		r.slowUnlessNewest(t)
+		r.slowUnlessLatest(t)
 		dir := r.copyOf(t, "keystore")
 		if err := os.Chmod(filepath.Join(dir, "keystore.json"), 0o600); err != nil {
 			t.Fatal(err)

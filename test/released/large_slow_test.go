@@ -14,7 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// Half of a large network runs the last release, which may size its meshes differently. Neither half has a quorum,
+// Half of a large network runs the latest release, which may size its meshes differently. Neither half has a quorum,
 // and every member must have each price before its round ends.
 func TestLargeNetworkSignsWhileHalfUpgraded(t *testing.T) { //nolint:paralleltest // it would starve other networks
 	const members = 16
@@ -47,7 +47,7 @@ func newHalfUpgradedNetwork(t *testing.T, members int) *cluster.Cluster {
 	var signers []string
 	for _, key := range keys[1:] {
 		if p := c.Add(key); p.Number%2 == 0 {
-			p.Program = releases[len(releases)-1].program(t)
+			p.Program = releasedProgram(t)
 		}
 		signers = append(signers, key.Address().String())
 	}
@@ -60,11 +60,11 @@ func newHalfUpgradedNetwork(t *testing.T, members int) *cluster.Cluster {
 func awaitPrice(t *testing.T, nodes []*cluster.Process, since time.Time, limit time.Duration) {
 	t.Helper()
 	lacksPrice := func(p *cluster.Process) bool {
-		var latest struct {
+		var newest struct {
 			RoundTime time.Time `json:"round_time"`
 		}
 		body, _ := p.Get("/v1/prices/latest")
-		return json.Unmarshal([]byte(body), &latest) != nil || latest.RoundTime.Before(since)
+		return json.Unmarshal([]byte(body), &newest) != nil || newest.RoundTime.Before(since)
 	}
 	cluster.Eventually(t, limit, fmt.Sprint("every member has a price from ", since.UTC()), func() bool {
 		return !slices.ContainsFunc(nodes, lacksPrice)

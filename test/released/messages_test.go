@@ -19,15 +19,11 @@ import (
 // certificates from them.
 func TestEngineAcceptsReleasedMessages(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, replayMessages)
-}
-
-func replayMessages(t *testing.T, r release) {
 	var list []message
-	if err := json.Unmarshal(r.read(t, "messages.json"), &list); err != nil {
+	if err := json.Unmarshal(latest.read(t, "messages.json"), &list); err != nil {
 		t.Fatal(err)
 	}
-	settings := r.nodeSettings(t)
+	settings := latest.nodeSettings(t)
 	quorum, _ := strconv.Atoi(setting(t, settings, "GP_MINIMUMSIGNERCOUNT"))
 	interval, err := time.ParseDuration(setting(t, settings, "GP_FETCHPRICEINTERVAL"))
 	if err != nil {

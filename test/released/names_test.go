@@ -27,11 +27,9 @@ func monitoringNames(read func(path string) string) (names []string) {
 func TestMonitoringNamesRemain(t *testing.T) {
 	t.Parallel()
 	today := monitoringNames(func(path string) string { return readFile(t, root, path) })
-	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
-		released := strings.Split(strings.TrimSpace(string(r.read(t, "monitoring.txt"))), "\n")
-		if gone := slices.DeleteFunc(released, func(name string) bool { return slices.Contains(today, name) }); len(gone) > 0 {
-			t.Errorf("want every released name in docs/reference and alerts.yml, but these are missing:\n%s",
-				strings.Join(gone, "\n"))
-		}
-	})
+	released := strings.Split(strings.TrimSpace(string(latest.read(t, "monitoring.txt"))), "\n")
+	if gone := slices.DeleteFunc(released, func(name string) bool { return slices.Contains(today, name) }); len(gone) > 0 {
+		t.Errorf("want every released name in docs/reference and alerts.yml, but these are missing:\n%s",
+			strings.Join(gone, "\n"))
+	}
 }

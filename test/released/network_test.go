@@ -5,7 +5,6 @@ package released_test
 import (
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,25 +17,10 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// isBuilt reports whether this run builds the release's program. Without FULL, only the first and the latest release
-// are built, so that a run doesn't get longer with each release. Opening a release's stored data needs no build.
-func (r release) isBuilt() bool {
-	return os.Getenv("FULL") == "true" || r.commit == releases[0].commit || r.commit == releases[len(releases)-1].commit
-}
-
-// skipUnlessBuilt skips a test that needs the release's program, if this run doesn't build it.
-func (r release) skipUnlessBuilt(t *testing.T) {
+// releasedProgram returns the path of the latest release's program, built from git.
+func releasedProgram(t *testing.T) string {
 	t.Helper()
-	if !r.isBuilt() {
-		t.Skipf("set FULL=true to run the program of release %s", r.commit)
-	}
-}
-
-// program returns the path of the release's program, built from git. It skips the test if this run doesn't build it.
-func (r release) program(t *testing.T) string {
-	t.Helper()
-	r.skipUnlessBuilt(t)
-	return build(t, r.commit, cluster.ReleaseScript(r.commit))
+	return build(t, latest.commit, cluster.ReleaseScript(latest.commit))
 }
 
 // newNetwork returns a bootstrap node and four members with a quorum of three. It starts none of them.

@@ -20,7 +20,7 @@ import (
 )
 
 // The test restores each release's database. The current migration must leave its decimals unchanged, the current
-// code must work with the roles that the release created, and the release must still be able to read it afterwards.
+// code must work with the roles that the release created, and the latest release must be able to read it afterwards.
 func TestReleasedPostgresDatabaseStaysUsable(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
@@ -76,15 +76,14 @@ func TestPartitionedTableStaysUsable(t *testing.T) {
 		if err := connection.QueryRow(t.Context(), query).Scan(&got); err != nil || got != want {
 			t.Errorf("rows per partition: got %q (error: %v), want %q", got, err, want)
 		}
-		t.Run("the release reads the new partition", func(t *testing.T) {
-			if out := mustRun(t, r.program(t), "", nil, list...); !strings.Contains(out, row.ID.String()) {
-				t.Errorf("the release lists:\n%s\nwant it to include row %s from the new partition", out, row.ID)
-			}
-		})
+		if out := mustRun(t, releasedProgram(t), "", nil, list...); !strings.Contains(out, row.ID.String()) {
+			t.Errorf("the latest release lists:\n%s\nwant it to include row %s from the new partition", out, row.ID)
+		}
 	})
 }
 
-// useDatabase migrates a restored database, verifies its rows, inserts one as a node, and reads them with the release.
+// useDatabase migrates a restored database, verifies its rows, inserts one as a node, and reads them with the
+// latest release.
 func useDatabase(t *testing.T, r release, owner string, connection *pgx.Conn) {
 	shownPrices := func() (text string) {
 		const query = "SELECT string_agg(price::text, ' ' ORDER BY id) FROM public.prices"
@@ -136,13 +135,11 @@ func useDatabase(t *testing.T, r release, owner string, connection *pgx.Conn) {
 	if done, err := prices.Insert(t.Context(), added); err != nil || len(done.New) != 1 {
 		t.Errorf("Insert = %+v, %v, want one new row", done, err)
 	}
-	t.Run("the release reads every row", func(t *testing.T) { // a subtest, so that only this part can be skipped
-		out := mustRun(t, r.program(t), "", nil,
-			"prices", "--json", "--all", "--network", cluster.Network, "--database", address.String())
-		if rows := strings.Count(out, "\n"); rows != len(page.Rows)+1 {
-			t.Errorf("the release reads %d rows, want %d", rows, len(page.Rows)+1)
-		}
-	})
+	out := mustRun(t, releasedProgram(t), "", nil,
+		"prices", "--json", "--all", "--network", cluster.Network, "--database", address.String())
+	if rows := strings.Count(out, "\n"); rows != len(page.Rows)+1 {
+		t.Errorf("the latest release reads %d rows, want %d", rows, len(page.Rows)+1)
+	}
 }
 
 // pg_dump --enable-row-security reads each partition directly, and succeeds even if that shows no rows.
@@ -158,8 +155,8 @@ func TestBackupThroughPolicyReadsEveryPartition(t *testing.T) {
 		execute(`CREATE ROLE backup; GRANT SELECT ON ALL TABLES IN SCHEMA public TO backup;
 			ALTER TABLE public.prices ENABLE ROW LEVEL SECURITY;
 			CREATE POLICY select_backup ON public.prices FOR SELECT TO backup USING (true)`)
-		if r.isBuilt() {
-			migrate(t, r.program(t), owner)
+		if r == latest {
+			migrate(t, releasedProgram(t), owner)
 		}
 		migrate(t, currentProgram(t), owner)
 		if again, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner}); err != nil || len(again) > 0 {

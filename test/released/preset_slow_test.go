@@ -17,31 +17,27 @@ import (
 // has a quorum alone, and every price needs a tolerance.
 func TestPresetNodesOfBothVersionsSignAndAgreeOnSettings(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, fifthRelease, func(t *testing.T, r release) {
-		r.skipUnlessBuilt(t)
-		awaitTurn(t)
-		c := newPresetNetwork(t, currentProgram(t), r.path("preset"))
-		nodes := c.Nodes[1:]
-		for _, p := range nodes[:2] {
-			p.Program = r.program(t)
-		}
-		c.StartAll()
-		for _, p := range nodes {
-			awaitWholeNetwork(t, p)
-			checkSettingsAgree(t, p)
-		}
-		for _, p := range nodes {
-			for pair, want := range stringMap(t, r.read(t, "preset/prices.json")) {
-				if want == "" || pair == "USDT-USD" { // a leg is fetched, but not signed
-					continue
-				}
-				if got := awaitStoredPrice(t, p, pair, time.Time{}); got != want {
-					t.Errorf("node %d stored %s at %s, want %s", p.Number, pair, got, want)
-				}
+	c := newPresetNetwork(t, currentProgram(t), latest.path("preset"))
+	nodes := c.Nodes[1:]
+	for _, p := range nodes[:2] {
+		p.Program = releasedProgram(t)
+	}
+	c.StartAll()
+	for _, p := range nodes {
+		awaitWholeNetwork(t, p)
+		checkSettingsAgree(t, p)
+	}
+	for _, p := range nodes {
+		for pair, want := range stringMap(t, latest.read(t, "preset/prices.json")) {
+			if want == "" || pair == "USDT-USD" { // a leg is fetched, but not signed
+				continue
 			}
-			checkSettingsAgree(t, p)
+			if got := awaitStoredPrice(t, p, pair, time.Time{}); got != want {
+				t.Errorf("node %d stored %s at %s, want %s", p.Number, pair, got, want)
+			}
 		}
-	})
+		checkSettingsAgree(t, p)
+	}
 }
 
 // checkSettingsAgree checks that settings_agree is ok and will stay so. That check reports a difference only after
@@ -65,7 +61,7 @@ func checkSettingsAgree(t *testing.T, p *cluster.Process) {
 // awaitStoredPrice waits until a node has verified and stored a price from a round after since.
 func awaitStoredPrice(t *testing.T, p *cluster.Process, pair string, since time.Time) string {
 	t.Helper()
-	var latest struct {
+	var newest struct {
 		Price     string
 		RoundTime time.Time `json:"round_time"`
 		Stored    bool
@@ -73,8 +69,8 @@ func awaitStoredPrice(t *testing.T, p *cluster.Process, pair string, since time.
 	}
 	cluster.Eventually(t, time.Minute, fmt.Sprintf("node %d has stored %s", p.Number, pair), func() bool {
 		body, ok := p.Get("/v1/prices/latest?verify=1&pair=" + pair)
-		return ok && json.Unmarshal([]byte(body), &latest) == nil &&
-			latest.Stored && latest.Verified.OK && latest.RoundTime.After(since)
+		return ok && json.Unmarshal([]byte(body), &newest) == nil &&
+			newest.Stored && newest.Verified.OK && newest.RoundTime.After(since)
 	})
-	return latest.Price
+	return newest.Price
 }

@@ -58,29 +58,17 @@ func orgEnvironment(t *testing.T, dir string) []string {
 	return append(environment(t, dir, "network.env", "node1.env"), "GP_SIGNERS=roster.txt", "GP_ROSTERFILE=", "GP_DATABASEURL=")
 }
 
-// stringMap parses a JSON object whose values are strings.
-func stringMap(t *testing.T, text []byte) (values map[string]string) {
-	t.Helper()
-	if err := json.Unmarshal(text, &values); err != nil || len(values) == 0 {
-		t.Fatalf("got %s (error: %v), want a JSON object of strings", text, err)
-	}
-	return values
-}
-
 // checkPreset compares a node's settings and prices with the recorded ones. A setting that the release didn't have
 // must keep its default, even if today's preset sets it.
 func (r release) checkPreset(t *testing.T, recorded, dir string, settings []string) {
 	t.Helper()
-	program := currentProgram(t)
-	want := stringMap(t, []byte(mustRun(t, program, dir, nil, "config", "--json")))
-	maps.Copy(want, stringMap(t, r.read(t, recorded+"/settings.json")))
-	got := stringMap(t, []byte(mustRun(t, program, dir, settings, "config", "--json")))
-	for name, value := range want {
-		if got[name] != value {
-			t.Errorf("%s = %q, want %q", name, got[name], value)
-		}
+	want := currentSettings(t, dir, nil)
+	for name := range stringMap(t, r.read(t, recorded+"/settings.json")) {
+		delete(want, name)
 	}
-	checkFields(t, r.read(t, recorded+"/prices.json"), crashPrices(t, program, dir, settings))
+	maps.Copy(want, r.recordedSettings(t, recorded+"/settings.json", settings))
+	checkSettings(t, dir, settings, want)
+	checkFields(t, r.read(t, recorded+"/prices.json"), crashPrices(t, currentProgram(t), dir, settings))
 }
 
 func TestPresetOrgKeepsSettingsAndPrices(t *testing.T) {
@@ -105,23 +93,21 @@ func TestPresetMemberKeepsFingerprintSettingsAndPrices(t *testing.T) {
 // Members compare the hash of the shared feeds file in their status heartbeats.
 func TestPresetFeedsFileKeepsItsHash(t *testing.T) {
 	t.Setenv("MOCK_URL", "https://mock.example")
-	forEachReleaseSince(t, fifthRelease, func(t *testing.T, r release) {
-		accepted := r.path("preset/alpha/accepted")
-		settings := map[string]string{"GP_SIGNERS": filepath.Join(accepted, "roster.txt")}
-		for _, line := range environment(t, accepted, "network.env") {
-			name, value, _ := strings.Cut(line, "=")
-			settings[name] = value
-		}
-		cfg, err := config.Parse(settings)
-		if err == nil {
-			err = cfg.ReadFeeds(filepath.Join(accepted, "feeds.yaml"))
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		want := stringMap(t, r.read(t, "preset/heartbeat-settings.json"))["GP_SHAREDFEEDS"]
-		if got := "version " + cfg.Feeds.Version; got != want {
-			t.Errorf("the feeds file has %q, want %q", got, want)
-		}
-	})
+	accepted := latest.path("preset/alpha/accepted")
+	settings := map[string]string{"GP_SIGNERS": filepath.Join(accepted, "roster.txt")}
+	for _, line := range environment(t, accepted, "network.env") {
+		name, value, _ := strings.Cut(line, "=")
+		settings[name] = value
+	}
+	cfg, err := config.Parse(settings)
+	if err == nil {
+		err = cfg.ReadFeeds(filepath.Join(accepted, "feeds.yaml"))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := stringMap(t, latest.read(t, "preset/heartbeat-settings.json"))["GP_SHAREDFEEDS"]
+	if got := "version " + cfg.Feeds.Version; got != want {
+		t.Errorf("the feeds file has %q, want %q", got, want)
+	}
 }

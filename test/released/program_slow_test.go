@@ -99,7 +99,7 @@ func rowsIn(t *testing.T, path string) map[consensus.Round]int {
 // file unchanged.
 func TestNodeRejectsNewerJournalVersion(t *testing.T) {
 	t.Parallel()
-	dir := releases[len(releases)-1].copyOf(t, "stopped")
+	dir := latest.copyOf(t, "stopped")
 	path := filepath.Join(dir, cluster.Network+".db")
 	db, err := sql.Open("sqlite", path)
 	if err == nil {

@@ -31,8 +31,13 @@ func (r *recorder) consortium() {
 		"--member", r.memberLine("delta", otherKeys+"/delta", "--host", "192.0.2.4")))
 	r.create(dir, "newcomer.txt", r.memberLine("epsilon", otherKeys+"/epsilon", "--host", "epsilon.example"))
 	mustRun(r.T, r.program, member, nil, "org", "join", "../acme", "--set", "GP_PRICERULE=median")
-	r.create(dir, "settings.json", string(memberSettings(r.T, r.program, member)))
+	r.create(dir, "settings.json", r.memberSettings(member))
 	r.copyTree("consortium", dir)
+}
+
+// memberSettings returns what "config --json" prints in a member's directory.
+func (r *recorder) memberSettings(member string) string {
+	return mustRun(r.T, r.program, member, memberEnvironment(r.T, member), "config", "--json")
 }
 
 // memberLine generates a key, and returns its member line.
@@ -89,7 +94,7 @@ func (r *recorder) shared() {
 		mustRun(r.T, r.program, member, nil, append([]string{
 			"org", "join", "../acme", "--set", "FUND_TOKEN_FILE=token.txt", "--set", "MOCK_URL=https://mock.example",
 		}, flags...)...)
-		r.create(dir, name+"-settings.json", string(memberSettings(r.T, r.program, member)))
+		r.create(dir, name+"-settings.json", r.memberSettings(member))
 		prices, detail := feedPrices(r.T, r.program, member, memberEnvironment(r.T, member))
 		r.Log(detail)
 		r.createJSON(dir, name+"-prices.json", prices)

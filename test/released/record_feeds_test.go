@@ -123,15 +123,36 @@ pairs:
   TYPO-USD: {sources: [typo]} # a missing field is a failure, not a halt
 `
 
+// poolsFile uses every key of a pool source. poolResponses describes the pool.
+const poolsFile = `sources:
+  acme: &pool
+    rpc: ${MOCK_URL}/rpc
+    chain_id: 8453
+    headers: {Authorization: "Bearer ${FUND_TOKEN}"}
+    pool: "0x0000000000000000000000000000000000000f00"
+    pair: ACME-ETH
+    tokens: {ACME: &acme "0x0000000000000000000000000000000000000100", ETH: &weth "0x0000000000000000000000000000000000000200"}
+    min_depth: 10
+    min: 0.1
+    max: 4
+  short: {<<: *pool, pair: SHORT-ETH, tokens: {SHORT: *acme, ETH: *weth}, window: 10m, refresh: 1m, max_age: 5m}
+  reversed: {<<: *pool, pair: ETH-ACME, min_depth: 5}
+  thin: {<<: *pool, pair: THIN-ETH, tokens: {THIN: *acme, ETH: *weth}, min_depth: 20}
+  high: {<<: *pool, pair: SOURCEMAX-ETH, tokens: {SOURCEMAX: *acme, ETH: *weth}, max: 1.9}
+pairs:
+  ACME-USD: {sources: [acme:ETH], min: 1000, max: 10000}
+  SHORT-ETH: {sources: [short]}
+  ETH-ACME: {sources: [reversed]}
+  ETH-USD: {sources: [coinbase-exchange]}
+
+  # Each of these pairs violates one limit, and has no price.
+  THIN-ETH: {sources: [thin]}
+  SOURCEMAX-ETH: {sources: [high]}
+`
+
 // feeds records feedsFile. It first checks that the release's feeds files together use every documented key.
 func (r *recorder) feeds() {
-	used := feedsFile
-	if r.release.since(fourthRelease) {
-		used += unitsFile + haltsFile
-	}
-	if r.release.since(fifthRelease) {
-		used += presetFile
-	}
+	const used = feedsFile + unitsFile + haltsFile + poolsFile + presetFile
 	for line := range strings.Lines(r.source("docs/reference/feeds.md")) {
 		if cells := strings.Split(line, "|"); strings.HasPrefix(line, "| `") {
 			for key := range strings.SplitSeq(strings.ReplaceAll(cells[1], "`", ""), ",") {
@@ -146,6 +167,9 @@ func (r *recorder) feeds() {
 
 // units records unitsFile.
 func (r *recorder) units() { r.copyTree("units", r.priceFeeds(unitsFile)) }
+
+// pools records poolsFile.
+func (r *recorder) pools() { r.copyTree("pools", r.priceFeeds(poolsFile)) }
 
 // halts records haltsFile, and the state of each pair's price check.
 func (r *recorder) halts() {

@@ -34,55 +34,39 @@ import (
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
-// TestRecordRelease records what a release's program writes. Add the release to the table, and run:
+// TestRecordRelease records what the latest release's program writes. Add the release to the table, and run:
 //
-//	go test -tags record -run TestRecordRelease/COMMIT ./test/released
+//	go test -tags record -run TestRecordRelease ./test/released
 //
 // It adds the files that testdata/COMMIT does not have yet, and never changes a recorded file. The files of
 // a step belong together, so delete them all before you repeat a step that failed. Steps can be run alone:
-// -run TestRecordRelease/COMMIT/commands. The steps "outputs", "partitioned", "candles" and "bookmarks" need the
+// -run TestRecordRelease/commands. The steps "outputs", "partitioned", "candles" and "bookmarks" need the
 // files of earlier steps.
 func TestRecordRelease(t *testing.T) { //nolint:paralleltest // it depends on rounds of a few seconds
-	for _, release := range releases { //nolint:paralleltest // as above
-		t.Run(release.commit, func(t *testing.T) {
-			step := func(name string, record func(*recorder)) {
-				t.Run(name, func(t *testing.T) {
-					program := build(t, release.commit, cluster.ReleaseScript(release.commit)) // even without FULL
-					record(&recorder{T: t, release: release, program: program})
-				})
-			}
-			step("commands", (*recorder).commands)
-			step("organisation", (*recorder).organisation)
-			step("contracts", (*recorder).contracts)
-			step("network", (*recorder).network)
-			step("outputs", (*recorder).outputs)
-			if release.since(thirdRelease) {
-				step("partitioned", (*recorder).partitioned)
-				step("consortium", (*recorder).consortium)
-				step("keystore", (*recorder).keystore)
-				step("feeds", (*recorder).feeds)
-				step("monitoring", (*recorder).monitoring)
-			}
-			if release.since(fourthRelease) {
-				step("units", (*recorder).units)
-				step("halts", (*recorder).halts)
-				step("shared", (*recorder).shared)
-			}
-			if release.since(fifthRelease) {
-				step("preset", (*recorder).preset)
-				step("preset-org", (*recorder).presetOrg)
-			}
-			if release.since(sixthRelease) {
-				step("candles", (*recorder).candles)
-				step("bookmarks", (*recorder).bookmarks)
-				step("gaps", (*recorder).gaps)
-			}
-			if release.since(eighthRelease) {
-				step("unsettled", (*recorder).unsettled)
-				step("clients", (*recorder).clients)
-			}
-		})
+	step := func(name string, record func(*recorder)) {
+		t.Run(name, func(t *testing.T) { record(&recorder{T: t, release: latest, program: releasedProgram(t)}) })
 	}
+	step("commands", (*recorder).commands)
+	step("organisation", (*recorder).organisation)
+	step("contracts", (*recorder).contracts)
+	step("network", (*recorder).network)
+	step("outputs", (*recorder).outputs)
+	step("partitioned", (*recorder).partitioned)
+	step("consortium", (*recorder).consortium)
+	step("keystore", (*recorder).keystore)
+	step("feeds", (*recorder).feeds)
+	step("monitoring", (*recorder).monitoring)
+	step("units", (*recorder).units)
+	step("halts", (*recorder).halts)
+	step("pools", (*recorder).pools)
+	step("shared", (*recorder).shared)
+	step("preset", (*recorder).preset)
+	step("preset-org", (*recorder).presetOrg)
+	step("candles", (*recorder).candles)
+	step("bookmarks", (*recorder).bookmarks)
+	step("gaps", (*recorder).gaps)
+	step("unsettled", (*recorder).unsettled)
+	step("clients", (*recorder).clients)
 }
 
 // recorder writes what a release's program does to its directory in testdata.
@@ -266,9 +250,7 @@ func (r *recorder) network() {
 	r.stop(c)
 	r.journal("killed", c.Nodes[1])
 	r.journal("stopped", c.Nodes[2])
-	if r.release.datedRoster {
-		r.shelve(c, c.Nodes[2])
-	}
+	r.shelve(c, c.Nodes[2])
 }
 
 // journal records a node's journal, and the settings that do not depend on this machine.
@@ -377,12 +359,7 @@ func (r *recorder) answers(p *cluster.Process) {
 		"healthz.json": "/healthz", "readyz.json": "/readyz", "metrics.txt": "/metrics", "openapi.json": "/v1/openapi.json",
 		"checks.json": "/v1/checks", "prices.json": "/v1/prices?limit=3", "latest.json": "/v1/prices/latest",
 		"rounds.json": "/v1/rounds?limit=2", "network.json": "/v1/network",
-	}
-	if r.release.candles {
-		paths["pairs.json"], paths["candles.json"] = "/v1/pairs", "/v1/candles?every=1m"
-	}
-	if r.release.since(eighthRelease) {
-		paths["summary.json"] = "/v1/summary"
+		"pairs.json": "/v1/pairs", "candles.json": "/v1/candles?every=1m", "summary.json": "/v1/summary",
 	}
 	for name, path := range paths {
 		body, ok := p.Get(path)

@@ -18,27 +18,25 @@ import (
 )
 
 // release is a released commit. What its program wrote is in testdata/COMMIT; see TestRecordRelease.
-type release struct {
-	commit      string
-	decimals    string // the form of prices in the tables that it creates, as "migrate --decimals" names it
-	datedRoster bool   // it reads roster files, and shelves certificates that lack their quorum
-	candles     bool   // it has candles and the list of pairs
-	ipv4Only    bool   // by default it does not listen on IPv6
-}
+type release struct{ commit string }
 
-// releases lists all releases, oldest first.
+// releases lists the releases whose stored data must open, oldest first.
 var releases = []release{
-	{commit: "64e38eb", decimals: "18", ipv4Only: true},
-	{commit: "2ebcaa2", decimals: "signed", datedRoster: true, candles: true},
-	{commit: "294d75b", decimals: "signed", datedRoster: true, candles: true},
-	{commit: "68b6298", decimals: "signed", datedRoster: true, candles: true},
-	{commit: "fab73d3", decimals: "signed", datedRoster: true, candles: true},
-	{commit: "6837c82", decimals: "signed", datedRoster: true, candles: true},
-	{commit: "4e40a08", decimals: "signed", datedRoster: true, candles: true},
-	{commit: "79194bf", decimals: "signed", datedRoster: true, candles: true},
+	{"64e38eb"},
+	{"2ebcaa2"},
+	{"294d75b"},
+	{"68b6298"},
+	{"fab73d3"},
+	{"6837c82"},
+	{"4e40a08"},
+	{"79194bf"},
+	{"0609fee"},
 }
 
-// forEachRelease runs a subtest for each release.
+// latest is the only release that the tests build, and whose behavior they compare with today's.
+var latest = releases[len(releases)-1]
+
+// forEachRelease runs a subtest for each release. Use it only for stored data.
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {
 	t.Helper()
 	forEachReleaseSince(t, releases[0].commit, test)
@@ -57,13 +55,16 @@ func forEachReleaseSince(t *testing.T, commit string, test func(*testing.T, rele
 	running.Wait()
 }
 
-// slowUnlessNewest leaves a costly test of an older release to the build tag slow.
-func (r release) slowUnlessNewest(t *testing.T) {
+// slowUnlessLatest leaves a costly test of an older release to the build tag slow.
+func (r release) slowUnlessLatest(t *testing.T) {
 	t.Helper()
-	if r != releases[len(releases)-1] {
+	if r != latest {
 		skip.UnlessSlow(t)
 	}
 }
+
+// secondRelease added roster files with dates, and shelved certificates.
+const secondRelease = "2ebcaa2"
 
 // thirdRelease added partitioned tables, consortium directories, keystores, feeds files, "mirror" and "prune".
 const thirdRelease = "294d75b"
@@ -77,8 +78,11 @@ const fifthRelease = "fab73d3"
 // sixthRelease added the candles index, a mirror's bookmarks, and the gap file.
 const sixthRelease = "6837c82"
 
-// eighthRelease added the unsettled file and /v1/summary.
+// eighthRelease added the unsettled file.
 const eighthRelease = "79194bf"
+
+// ninthRelease added pool sources.
+const ninthRelease = "0609fee"
 
 // since reports whether r is the given release or a later one.
 func (r release) since(commit string) bool {

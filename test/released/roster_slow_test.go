@@ -20,25 +20,15 @@ import (
 // must sign together, and none may warn until the file changes.
 func TestSignerListMatchesEquivalentRosterFile(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, mixSignerListAndRosterFile)
-}
-
-func mixSignerListAndRosterFile(t *testing.T, r release) {
-	r.skipUnlessBuilt(t)
-	awaitTurn(t)
 	c := newNetwork(t, currentProgram(t))
 	c.Settings = append(c.Settings, fmt.Sprint("GP_FETCHPRICEINTERVAL=", interval))
 	file := filepath.Join(t.TempDir(), "roster.txt")
 	writeRoster(t, file, c, 3)
 	nodes := c.Nodes[1:]
 	for _, p := range nodes[:2] {
-		p.Program = r.program(t)
+		p.Program = releasedProgram(t)
 	}
-	withFile := nodes[2:]
-	if r.datedRoster {
-		withFile = nodes[1:3] // one node of each version
-	}
-	for _, p := range withFile {
+	for _, p := range nodes[1:3] { // one node of each version
 		p.Set("GP_SIGNERS="+file, "GP_MINIMUMSIGNERCOUNT=2") // heartbeats must name the quorum of the file
 	}
 	c.StartAll()

@@ -24,7 +24,7 @@ func TestSharedFeedsMemberKeepsFingerprintSettingsAndPrices(t *testing.T) {
 				member, fingerprint := r.restoreConsortium(t, "shared", name)
 				check := func() {
 					t.Helper()
-					checkFields(t, r.read(t, "shared/"+name+"-settings.json"), memberSettings(t, currentProgram(t), member))
+					r.checkMemberSettings(t, "shared/"+name+"-settings.json", member)
 					checkPrices(t, r.read(t, "shared/"+name+"-prices.json"), member, memberEnvironment(t, member))
 				}
 				check()

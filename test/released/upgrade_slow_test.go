@@ -19,54 +19,28 @@ import (
 // interval is the length of a round while nodes are upgraded.
 const interval = 10 * time.Second
 
-// networkSlots limits how many networks run at once, so that the load doesn't grow with each release. A network has
-// five processes, which miss rounds if they are short of CPU.
-var networkSlots = make(chan struct{}, 8)
-
-// awaitTurn waits until the test may run a network. Call it before newNetwork, so that the nodes stop before the
-// slot is freed.
-func awaitTurn(t *testing.T) {
-	t.Helper()
-	// Build everything first, so that no compiler takes the CPU from running nodes.
-	currentProgram(t)
-	for _, r := range releases {
-		if r.isBuilt() {
-			r.program(t)
-		}
-	}
-	networkSlots <- struct{}{}
-	t.Cleanup(func() { <-networkSlots })
-}
-
 // Two released and two current nodes share a network and a database. The test upgrades the released nodes one by one,
 // and then rolls all nodes back. Every round must have exactly one row.
 func TestRollingUpgradeAndRollbackLoseNoRound(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
-	forEachRelease(t, func(t *testing.T, r release) {
-		r.skipUnlessBuilt(t)
-		var running sync.WaitGroup
-		for name, address := range map[string]string{
-			"postgres": server.Database(t),
-			"sqlite":   "sqlite:" + filepath.Join(t.TempDir(), "prices.db"),
-		} {
-			running.Go(func() { t.Run(name, func(t *testing.T) { upgrade(t, r, address) }) })
-		}
-		running.Wait()
-	})
+	var running sync.WaitGroup
+	for name, address := range map[string]string{
+		"postgres": server.Database(t),
+		"sqlite":   "sqlite:" + filepath.Join(t.TempDir(), "prices.db"),
+	} {
+		running.Go(func() { t.Run(name, func(t *testing.T) { upgrade(t, address) }) })
+	}
+	running.Wait()
 }
 
-func upgrade(t *testing.T, r release, address string) {
-	awaitTurn(t)
-	old, today := r.program(t), currentProgram(t)
+func upgrade(t *testing.T, address string) {
+	old, today := releasedProgram(t), currentProgram(t)
 	c := newNetwork(t, today)
-	if r.datedRoster {
-		file := filepath.Join(t.TempDir(), "roster.txt")
-		writeRoster(t, file, c, 3)
-		c.Settings = append(c.Settings, "GP_SIGNERS="+file)
-	}
-	c.Settings = append(c.Settings, "GP_DATABASEURL="+address, fmt.Sprint("GP_FETCHPRICEINTERVAL=", interval),
-		"GP_SETTLEPERIOD=3s", "GP_FLUSHINTERVAL=3s")
+	file := filepath.Join(t.TempDir(), "roster.txt")
+	writeRoster(t, file, c, 3)
+	c.Settings = append(c.Settings, "GP_SIGNERS="+file, "GP_DATABASEURL="+address,
+		fmt.Sprint("GP_FETCHPRICEINTERVAL=", interval), "GP_SETTLEPERIOD=3s", "GP_FLUSHINTERVAL=3s")
 	bootstrap := c.Nodes[0]
 	for _, p := range c.Nodes[:3] {
 		p.Program = old
@@ -88,11 +62,9 @@ func upgrade(t *testing.T, r release, address string) {
 		restart(t, today, p)
 	}
 	restart(t, today, bootstrap)
-	migrate(t, today, address, "--decimals", "signed")
 
 	restart(t, old, c.Nodes[1:]...)
 	restart(t, old, bootstrap)
-	migrate(t, today, address, "--decimals", r.decimals) // only now, so that released nodes have run with both formats
 	migrate(t, old, address)
 
 	last := time.Now().Truncate(interval).Add(interval)
@@ -116,12 +88,12 @@ func upgrade(t *testing.T, r release, address string) {
 }
 
 // migrate runs a program's migrate command on a Postgres database. SQLite needs no migration.
-func migrate(t *testing.T, program, address string, flags ...string) {
+func migrate(t *testing.T, program, address string) {
 	t.Helper()
 	if strings.HasPrefix(address, "sqlite:") {
 		return
 	}
-	mustRun(t, program, "", []string{"GP_DATABASEURL=" + address}, append([]string{"migrate"}, flags...)...)
+	mustRun(t, program, "", []string{"GP_DATABASEURL=" + address}, "migrate")
 }
 
 // restart restarts the nodes one at a time with the given program.

@@ -56,7 +56,6 @@ test('latest and stream work against a devnet', live, async () => {
 
 for (const variable of ['TEST_URL', 'TEST_MIRROR_URL', 'TEST_RELEASE_URL']) {
   test(`lists, history and reports work against ${variable}`, live, async (t) => {
-    const isOld = variable === 'TEST_RELEASE_URL' && process.env.TEST_RELEASE_IS_OLD === 'true'
     const { mock } = t.mock.method(globalThis, 'fetch')
     const client = new Client({ ...devnet, url: process.env[variable] })
     const options = { maxAgeMs: 60_000 }
@@ -67,15 +66,15 @@ for (const variable of ['TEST_URL', 'TEST_MIRROR_URL', 'TEST_RELEASE_URL']) {
     }
     assert.deepEqual(got['NONE-USD'], ['stale'])
     const unfiltered = mock.calls.some(({ arguments: [url] }) => url.search === '')
-    assert.equal(unfiltered, isOld)
+    assert.equal(unfiltered, false)
 
     const always = { from: new Date(0), to: new Date('9998-01-01') }
     const prices = await collect(client.range('ETH-USD', always))
     const walked = mock.calls.some(({ arguments: [url] }) => url.searchParams.has('at'))
-    assert.equal(walked, isOld)
+    assert.equal(walked, false)
     const [newer, older] = prices
-    if (!isOld) assert.ok(newer.roundTime >= got['ETH-USD'][1].roundTime, 'a streamed price is missing')
-    assert.equal((await client.at('ETH-USD', new Date(prices.at(-1).roundTime.getTime() + 1000), options)).final, !isOld)
+    assert.ok(newer.roundTime >= got['ETH-USD'][1].roundTime, 'a streamed price is missing')
+    assert.equal((await client.at('ETH-USD', new Date(prices.at(-1).roundTime.getTime() + 1000), options)).final, true)
     assert.deepEqual(await collect(client.range('ETH-USD', { ...always, to: new Date(1000) })), [])
     const unlisted = collect(client.range('NONE-USD', always))
     if (variable === 'TEST_MIRROR_URL') assert.deepEqual(await unlisted, [])
