@@ -300,9 +300,6 @@ func Names() []string {
 // quotes returns the quote currencies that the exchange is queried for, unless the user names another.
 func (e *Exchange) quotes() []string { return strings.Fields(e.Quotes) }
 
-// trades reports whether the pair's quote currency is one of the exchange's usual ones.
-func (e *Exchange) trades(pair price.Pair) bool { return feeds.Ref{}.Allows(pair, e.quotes()) }
-
 // isMinorCurrency reports whether a symbol is the ISO code of a currency that order books don't list as a base.
 // If they list the symbol, it is a coin.
 func isMinorCurrency(symbol string) bool {

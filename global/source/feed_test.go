@@ -95,7 +95,8 @@ func TestConvertedSourcesArePricedThroughALeg(t *testing.T) {
 			source.Median, eight, usdBooks + ": USDT-USD=1 BTC-USD=90000;" + usdtBooks + ": down", "BTC-USD", "90000",
 		},
 		"a direct source is 1,000 times off": {
-			source.Median, mostly, "kraken bitstamp: USDT-USD=1; kraken: BNB-USD=600000;" + usdtBooks + ": BNB-USDT=600", "BNB-USD", "600",
+			source.Median, mostly, "kraken bitstamp: USDT-USD=1; kraken: BNB-USD=600000;" + usdtBooks + ": BNB-USDT=600", "BNB-USD",
+			"no direct source confirms",
 		},
 		"a converted source is 1,000 times off": {
 			source.Median, convFirst, "kraken bitstamp: USDT-USD=1; binance: BNB-USDT=0.6; okx gate: BNB-USDT=600", "BNB-USD", "600",
@@ -316,17 +317,18 @@ func TestFetchWaitsBrieflyForAPairsOnlySource(t *testing.T) {
 	}
 }
 
+func slowKraken(b *books) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/kraken/") {
+			global.Wait(r.Context(), 4*time.Second)
+		}
+		b.ServeHTTP(w, r)
+	}
+}
+
 // A fetch waits for a slow source if nothing independent confirms the price.
 func TestSlowSourceCanVetoAnUnconfirmedPrice(t *testing.T) {
 	t.Parallel()
-	slowKraken := func(b *books) http.HandlerFunc {
-		return func(w http.ResponseWriter, r *http.Request) {
-			if strings.HasPrefix(r.URL.Path, "/kraken/") {
-				global.Wait(r.Context(), 4*time.Second)
-			}
-			b.ServeHTTP(w, r)
-		}
-	}
 	synctest.Test(t, func(t *testing.T) {
 		b := newBooks("kraken: COIN-USD=1.12")
 		w := newTestMarket(t, source.Config{Sources: defaults[:2]}, slowKraken(b))
@@ -420,27 +422,38 @@ func TestSuggestConvertsWithTheCurrency(t *testing.T) {
 	})
 }
 
-// An outage of the source that contradicts the primary must not let the wrong price through.
-func TestContradictionOutlastsOutage(t *testing.T) {
+// An outage of the source that could contradict the primary must not let a wrong price through. An outage of one that
+// doesn't list the pair must not stop its price.
+func TestOutageStopsThePrimaryOnlyIfTheSourceMayListThePair(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := &books{markets: map[string]string{"coinbase": "COIN-USD=0.00028"}}
 		w := newTestMarket(t, source.Config{Sources: defaults}, b.ServeHTTP)
 		for _, step := range [][2]string{
+			{"down", "no other source confirms coinbase"},
 			{"COIN-USD=1.12", "contradicts"},
-			{"down", "contradicted"},
-			{"down", "contradicted"},
+			{"down", "no other source confirms coinbase"},
 			{"COIN-USD=0.00028", "0.00028"},
-			{"down", "0.00028"},
-			{"COIN-USD=1.1..1.2", "contradicts"},
-			{"down", "contradicted"},
+			{"down", "no other source confirms coinbase"},
 			{"COIN-USD=0.00027..0.00029", "0.00028"},
+			{"", "0.00028"}, // delisted
+			{"down", "0.00028"},
 			{"COIN-USD=1.12", "contradicts"},
-			{"", "contradicted"}, // delisted
+			{"down", "no other source confirms coinbase"},
 		} {
 			b.set("kraken", step[0])
 			w.expect(t, "COIN-USD", step[1])
 		}
+	})
+}
+
+// A fetch waits for a slow direct source, although the converted ones confirm each other.
+func TestSlowDirectSourceStopsALaggingLeg(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBooks("bitstamp gemini: USDT-USD=1; binance okx gate: BNB-USDT=600; kraken: BNB-USD=540")
+		sources := strings.Fields("kraken bitstamp gemini binance:USDT okx:USDT gate:USDT")
+		newTestMarket(t, source.Config{Sources: sources, Rule: source.Median}, slowKraken(b)).expect(t, "BNB-USD", "no direct source")
 	})
 }
 

@@ -53,8 +53,9 @@ func TestFetchTellsAClosedMarketFromAFailure(t *testing.T) {
 		{"EUR-USD: {sources: [shut, open, open2]}", "failed"},
 		{"EUR-USD: {sources: [shut, plain, plain2]}", "halted"}, // these may just repeat the closing price
 		{"ETH-EUR: {sources: [eth:USD]}, EUR-USD: {sources: [shut, open, open2], rule: first}", "failed"},
-		{"EUR-USD: {sources: [open, shut]}", "priced"},
-		{"EUR-USD: {sources: [down, shut]}", "failed"},
+		{"EUR-USD: {sources: [open, shut]}", "halted"},
+		{"EUR-USD: {sources: [open, shut, plain]}", "priced"},
+		{"EUR-USD: {sources: [down, shut, plain]}", "failed"},
 		{"EUR-USD: {sources: [stale, shut]}", "halted"},
 		{"ETH-EUR: {sources: [eth:USD]}" + closedLeg, "halted"},
 		{"ETH-EUR: {sources: [eth-down:USD]}" + closedLeg, "halted"},

@@ -45,12 +45,10 @@ func (f *fetch) inputOf(r route) rules.Input {
 		result.Err = errTimeout
 	}
 	result.Source = r.source.Name
-	// Releases accepted and ignored an unusual quote currency, so a running network may name a dead or blocked market.
-	result.IsOptional = !r.listing.hadPrice && !r.source.trades(r.listing.pair)
+	result.WasUnlisted = r.listing.wasUnlisted
 	in := rules.Input{
 		Result:    result,
 		Market:    r.listing.pair,
-		Metered:   r.source.isMetered(),
 		HasHaltIf: r.source.custom != nil && r.source.custom.HaltIf.Path != "",
 	}
 	if r.leg != nil {

@@ -55,35 +55,13 @@ func TestNamedQuoteCurrencyIsQueried(t *testing.T) {
 	}
 }
 
-// Releases accepted these sources and ignored them, so their failures must not cost a price.
-func TestNamedQuoteCurrencyHasNoVoteBeforeItsFirstPrice(t *testing.T) {
+// The exchange may list the market, so the primary source must not go unchecked.
+func TestSourceInANamedQuoteCurrencyIsDownFromItsFirstFailure(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		status int
-		body   string
-	}{
-		"blocked":     {451, ""},
-		"an old mock": {404, ""},
-		"delisted":    {200, binanceBook("ETHFDUSD", "0.00000000", "0.00000000")},
-		"thin":        {200, binanceBook("ETHFDUSD", "2000", "4000")},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				handler := withBinance("kraken bitstamp: ETH-USD=3000 FDUSD-USD=1 DAI-USD=1 USDT-USD=1 USDC-USD=1", c.status, c.body)
-				for failing, want := range map[string]string{
-					"binance:FDUSD okx:DAI": "3000",
-					"binance:USDT okx:USDC": "3 are required", // in a usual currency, a source that is down has a vote
-				} {
-					sources := strings.Fields("kraken bitstamp " + failing)
-					q := newTestMarket(t, source.Config{Sources: sources, Rule: source.Median}, handler).expect(t, "ETH-USD", want)
-					if err := q.Sources[2].Err; err == nil || errors.Is(err, price.ErrNoSuchPair) {
-						t.Errorf("%s has the error %v, want a failure", sources[2], err)
-					}
-				}
-			})
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		config := source.Config{Sources: []string{"coinbase", "binance:JPY"}}
+		newTestMarket(t, config, withBinance("coinbase: ETH-JPY=100", 503, "")).expect(t, "ETH-JPY", "confirms coinbase…503")
+	})
 }
 
 func TestPriceInANamedQuoteCurrencyHasAVote(t *testing.T) {
@@ -104,23 +82,6 @@ func TestNamedQuoteCurrencyKeepsItsVoteAfterItsFirstPrice(t *testing.T) {
 		w.expect(t, "ETH-JPY", "100")
 		handler = withBinance("coinbase: ETH-JPY=100; kraken bitstamp: ETH-JPY=200", 503, "")
 		w.expect(t, "ETH-JPY", "disagree")
-	})
-}
-
-func TestWideBookInANamedQuoteCurrencyObjectsOnlyAfterAPrice(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var book string
-		w := newTestMarket(t, source.Config{Sources: []string{"coinbase", "binance:FDUSD"}},
-			func(w http.ResponseWriter, r *http.Request) {
-				withBinance("coinbase: ETH-USD=3200 FDUSD-USD=1", 200, book)(w, r)
-			})
-		for _, step := range []struct{ bid, ask, want string }{
-			{"2000", "2900", "3200"}, {"2000", "2900", "3200"}, {"3200", "3200", "3200"}, {"2000", "2900", "contradicts"},
-		} {
-			book = binanceBook("ETHFDUSD", step.bid, step.ask)
-			w.expect(t, "ETH-USD", step.want)
-		}
 	})
 }
 

@@ -235,7 +235,7 @@ func TestRateLimitedSourceServesThePairThatNeedsIt(t *testing.T) {
 	})
 }
 
-// A rate-limited source is queried for a pair that has no price before those that are only unconfirmed.
+// A rate-limited source is queried for a pair that has no price before those that it didn't list the last time.
 func TestMissingPriceComesBeforeUnconfirmed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -250,6 +250,9 @@ func TestMissingPriceComesBeforeUnconfirmed(t *testing.T) {
 			}
 		})
 		w.URL = ""
+		for range 2 { // Gemini gets four requests per fetch
+			_, _ = w.fetch(t, somePairs(7)...)
+		}
 		if _, err := w.fetch(t, append(somePairs(7), "GUSD-USD")...); err != nil {
 			t.Errorf("got %v after the requests %q, want all prices", err, w.requests)
 		}

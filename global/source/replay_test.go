@@ -64,7 +64,7 @@ func TestReplayReportsAnUnlistedPairAsGeminiDoes(t *testing.T) {
 	}
 }
 
-// One source reports a wrong price, one hangs and one returns an error. The fourth still provides the price.
+// One source reports a wrong price, one hangs and one returns an error. The fourth is unaffected.
 func TestReplayInjectsFaultsPerSource(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -73,12 +73,11 @@ func TestReplayInjectsFaultsPerSource(t *testing.T) {
 		s.faults["bitstamp"] = source.Fault{Silent: true}
 		s.faults["gemini"] = source.Fault{Status: http.StatusUnavailableForLegalReasons}
 		w := newTestMarket(t, source.Config{Sources: defaults}, s.ServeHTTP)
-		_, err := w.fetch(t, "ETH-USD")
-		q := w.quotes["ETH-USD"]
-		want := fmt.Sprint(q.Price.Times(103, 100), " timed out after 5s status 451 Unavailable For Legal Reasons")
+		q := w.expect(t, "ETH-USD", "disagree")
+		want := fmt.Sprint(q.Sources[0].Price.Times(103, 100), " timed out after 5s status 451 Unavailable For Legal Reasons")
 		got := fmt.Sprint(q.Sources[1].Price, " ", q.Sources[2].Err, " ", q.Sources[3].Err)
-		if err != nil || got != want {
-			t.Errorf("%s, %v; want %s", got, err, want)
+		if got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	})
 }

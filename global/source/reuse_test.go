@@ -179,11 +179,11 @@ pairs: {FAST-USD: {sources: [api]}, SLOW-USD: {sources: [api]}}`), func(w http.R
 func TestFetchTellsTheRulesWhichResponsesAreReused(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ entry, before, a, b, want string }{
-		"it doesn't outvote":                    {"[a, r1, r2], rule: median", "3200", "2400", "", "1 source…refresh"},
-		"two outvote a lone primary":            {"[a, r1, r2]", "3200", "3100", "", "disagree"},
-		"an outage doesn't let two veto a move": {"[a, b, r1, r2]", "3200", "3100", "down", "3100"},
-		"its halt doesn't delay opening":        {"[a, b, r1, r2], rule: median", "closed", "2400", "2400", "2400"},
-		"it stands in during an outage":         {"[a, r1, r2], rule: median", "3200", "down", "", "3200"},
+		"it doesn't outvote":             {"[a, r1, r2], rule: median", "3200", "2400", "", "1 source…refresh"},
+		"it confirms the primary":        {"[a, r1, r2]", "3200", "3190", "", "3190"},
+		"it doesn't confirm a move":      {"[a, b, r1, r2]", "3200", "3100", "down", "no other source confirms a"},
+		"its halt doesn't delay opening": {"[a, b, r1, r2], rule: median", "closed", "2400", "2400", "2400"},
+		"it stands in during an outage":  {"[a, r1, r2], rule: median", "3200", "down", "", "3200"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -15,22 +15,20 @@ import (
 // FetchAtStartup is Fetch for the round in which a node starts. The next round repeats its requests even if they have a
 // refresh, because nodes restart at different times and would otherwise reuse different prices. Its responses stand in
 // only while those requests fail. The pairs that are also in tested are fetched only to show that the node can get a
-// price, so they leave no objection behind.
+// price.
 //
 // old lists the tested pairs that have no price only because a response has exceeded max_age since the round
 // began.
 func (m *Market) FetchAtStartup(
 	ctx context.Context, pairs, tested []price.Pair, found func(price.Quote),
 ) (old []price.Pair, _ error) {
-	wanted := m.feedsOf(pairs)
-	isTested := func(fd *feed) bool { return slices.Contains(tested, fd.Pair) }
-	f := m.fetchFeeds(ctx, wanted, slices.DeleteFunc(slices.Clone(wanted), isTested))
+	f := m.fetchPairs(ctx, pairs)
 	nextRound := floor(f.planned, m.Interval).Add(m.Interval)
 	for l := range f.results {
 		l.reusable.retryBy(nextRound)
 	}
-	for _, fd := range wanted {
-		if isTested(fd) && f.isBetweenPublications(fd) {
+	for _, fd := range f.wanted {
+		if slices.Contains(tested, fd.Pair) && f.isBetweenPublications(fd) {
 			old = append(old, fd.Pair)
 		}
 	}

@@ -49,25 +49,15 @@ func TestNextRoundReplacesResponseOfTest(t *testing.T) {
 	}
 }
 
-func TestObjectionDuringTestIsNotRemembered(t *testing.T) {
+func TestDisagreementDoesNotCountAsOld(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var isCheckDown atomic.Bool
 		c := withFeeds(t, source.Config{}, `
 sources: {fund: {url: "http://api.test/{base}", price: $.a}, check: {url: "http://api.test/{base}", price: $.b}}
 pairs: {ACME-USD: {sources: [fund, check]}}`)
-		w := newTestMarket(t, c, func(w http.ResponseWriter, _ *http.Request) {
-			if isCheckDown.Load() {
-				fmt.Fprint(w, `{"a": 7}`)
-			} else {
-				fmt.Fprint(w, `{"a": 7, "b": 9}`)
-			}
-		})
-		if w.test(t) {
+		if newTestMarket(t, c, respondWith(200, `{"a": 7, "b": 9}`)).test(t) {
 			t.Error("sources that disagree count as old, want a failure")
 		}
-		isCheckDown.Store(true)
-		w.expect(t, "ACME-USD", "7")
 	})
 }
 

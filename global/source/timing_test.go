@@ -55,7 +55,7 @@ func (w *testMarket) requestsTo(name string) (n int) {
 	return n
 }
 
-// A hanging source delays a confirmed price by two seconds, and an unconfirmed one by five.
+// A hanging source delays a confirmed price by two seconds.
 func TestFetchWaitsALimitedTimeForSlowSources(t *testing.T) {
 	t.Parallel()
 	const ms, never = time.Millisecond, time.Hour
@@ -69,7 +69,7 @@ func TestFetchWaitsALimitedTimeForSlowSources(t *testing.T) {
 		"first, one is silent":     {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, never}, 2300 * ms},
 		"first, confirmed late":    {source.First, [4]time.Duration{100 * ms, 2500 * ms, never, never}, 4500 * ms},
 		"first, primary is slow":   {source.First, [4]time.Duration{900 * ms, 100 * ms, 100 * ms, 100 * ms}, 900 * ms},
-		"first, primary is alone":  {source.First, [4]time.Duration{100 * ms, never, never, never}, 5000 * ms},
+		"first, primary is alone":  {source.First, [4]time.Duration{100 * ms, never, never, never}, never},
 		"first, primary is silent": {source.First, [4]time.Duration{never, 100 * ms, 100 * ms, 100 * ms}, never},
 		"median, all respond":      {source.Median, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 400 * ms}, 400 * ms},
 		"median, one is silent":    {source.Median, [4]time.Duration{never, 800 * ms, 100 * ms, 100 * ms}, 2800 * ms},
@@ -193,12 +193,12 @@ func TestSlowNetworkHearsAllSources(t *testing.T) {
 // The other exchange was down or didn't list the pair for some rounds, and has recovered when the primary jumps.
 func TestJumpIsCheckedAfterShortOutage(t *testing.T) {
 	t.Parallel()
-	for _, outage := range []string{"down", ""} {
+	for outage, want := range map[string]string{"down": "no other source confirms", "": "3000"} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newBooks("coinbase: ETH-USD=3000; kraken:" + outage)
 			w := newTestMarket(t, source.Config{Sources: defaults[:2]}, b.ServeHTTP)
 			for range 10 {
-				w.expect(t, "ETH-USD", "3000")
+				w.expect(t, "ETH-USD", want)
 				<-time.After(15 * time.Second)
 			}
 			b.set("kraken", "ETH-USD=3000")

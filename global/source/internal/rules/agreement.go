@@ -1,6 +1,10 @@
 package rules
 
-import "github.com/gossip-price/gossip-price/global/price"
+import (
+	"slices"
+
+	"github.com/gossip-price/gossip-price/global/price"
+)
 
 // agreement summarizes how well a set of sources agree.
 type agreement struct {
@@ -46,4 +50,18 @@ func countNear(results []Result, p price.Price, ppm uint64) (count int) {
 		}
 	}
 	return count
+}
+
+// isBackedBy reports whether one of the results agrees with p, or two lie on either side of it. A wide book that
+// supports p agrees with it, unless it is wide enough to support a gross error too.
+func isBackedBy(results []Result, p price.Price, ppm uint64) bool {
+	agrees := func(s Result) bool {
+		bid, ask := bidAndAsk(s)
+		return supports(s, p, ppm) && !isGross(bid, ask, ppm)
+	}
+	if slices.ContainsFunc(results, agrees) {
+		return true
+	}
+	all := agreementOf(withObjectingBooks(results, p, ppm), ppm)
+	return all.lowest.Compare(p) < 0 && p.Compare(all.highest) < 0
 }

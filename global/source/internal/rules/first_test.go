@@ -5,15 +5,14 @@ import (
 	"testing"
 
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/global/source/internal/rules"
 )
 
-// The first price is the primary's. There is no price if the primary fails, if two other sources agree on a price
-// more than GP_MAXDEVIATION (here 1%) from it, or if one source differs grossly and none confirms the primary.
+// The first price is the primary's. There is no price if the primary fails, if no other source confirms it, or if two
+// agree on a price more than GP_MAXDEVIATION (here 1%) from it.
 func TestFirstRuleVetoesAContradictedPrimary(t *testing.T) {
 	t.Parallel()
 	for prices, want := range map[string]string{
-		"100": "100", "100 105": "100", "100 150": "0", "100 150 200": "0", "100 150 150": "0", "100 101 150": "100", "0 100 100": "0",
+		"100": "100", "100 105": "0", "100 150": "0", "100 150 200": "0", "100 150 150": "0", "100 101 150": "100", "0 100 100": "0",
 		"100 150 150 100": "0", "150 100 150 100": "0", "100 99 150 101": "100", "101 100 100": "101", "102 100 100": "0",
 	} {
 		var list []price.Price
@@ -27,56 +26,27 @@ func TestFirstRuleVetoesAContradictedPrimary(t *testing.T) {
 	}
 }
 
-// finalQuote returns the quote at the end of a fetch, which the pricer remembers.
-func finalQuote(pricer *rules.Pricer, results string, legs ...*rules.Quote) *rules.Quote {
-	q := pricer.Quote(parseInputs(results, legs...), onePercent)
-	pricer.Remember(q, onePercent)
-	return q
-}
-
-// A veto lasts until an independent source confirms the primary. A source that shares the primary's unconfirmed
-// leg isn't one, unless the veto came from a source with that leg too.
-func TestSharedLegDoesNotLiftVeto(t *testing.T) {
+func TestFirstRuleNeedsAConfirmationIfAnotherSourceListsThePair(t *testing.T) {
 	t.Parallel()
-	for name, steps := range map[string][]struct{ leg, results, want string }{
-		"a direct source objects to the leg": {
-			{"1000", "600:USDT 600:USDT 600", "disagree"},
-			{"1000", "600:USDT 600:USDT down", "contradicted earlier"},
-			{"1000", "600:USDT 600:USDT -", "contradicted earlier"},
-			{"1", "600:USDT 600:USDT -", "contradicted earlier"},
-			{"1", "600:USDT 600:USDT 600", "600"},
-			{"1", "600:USDT 600:USDT down", "600"},
-		},
-		"a source with the same leg objects to the primary": {
-			{"1", "600:USDT 600:USDT -", "600"},
-			{"1", "6:USDT 600:USDT -", "s2 contradicts s1"},
-			{"1", "6:USDT down:USDT -", "contradicted earlier"},
-			{"1", "600:USDT down:USDT -", "contradicted earlier"},
-			{"1", "600:USDT 600:USDT -", "600"},
-		},
+	const unconfirmed = "no other source confirms s1"
+	for name, c := range map[string]struct{ results, want string }{
+		"the only source":              {"4000", "4000"},
+		"the only one that lists it":   {"4000 - - -", "4000"},
+		"one agrees":                   {"4000 down down 4030", "4000"},
+		"two surround it":              {"4000 3900 down 4100", "4000"},
+		"a wide book includes it":      {"4000 3900..4100 down", "4000"},
+		"the others are down":          {"4000 down down down", unconfirmed + "…s2: down"},
+		"one of the others is down":    {"4000 - down -", unconfirmed},
+		"the other was not queried":    {"4000 - - skipped", unconfirmed},
+		"the other is stale":           {"4000 stale", unconfirmed},
+		"the other has no leg":         {"4000 4000:USDT", unconfirmed},
+		"the other is 5% away":         {"4000 4200 down down", "disagree"},
+		"a book that includes any":     {"4000 1..9000", unconfirmed},
+		"a wide book that excludes it": {"4000 4100..4200", "disagree"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			pricer := &rules.Pricer{Feed: first}
-			for _, step := range steps {
-				expect(t, finalQuote(pricer, step.results, newLeg("USDT", median, step.leg)), step.want)
-			}
+			expect(t, quote(first, c.results, newLeg("USDT", median, "down")), c.want)
 		})
 	}
-}
-
-// In a scattered market, no source may be close enough to confirm the primary, even after it has caught up.
-func TestVetoEndsWhenPrimaryIsBackAmongTheOthers(t *testing.T) {
-	t.Parallel()
-	pricer := &rules.Pricer{Feed: first}
-	expect(t, finalQuote(pricer, "4000 3600 3700 3800"), "disagree")
-	expect(t, finalQuote(pricer, "3750 3600 3700 3800"), "3750")
-}
-
-// Being back among the others doesn't answer an objector that is down.
-func TestVetoLastsWhileTheObjectorIsDown(t *testing.T) {
-	t.Parallel()
-	pricer := &rules.Pricer{Feed: first}
-	expect(t, finalQuote(pricer, "4000 3600 3700 3800"), "disagree")
-	expect(t, finalQuote(pricer, "3750 down 3700 3800"), "contradicted earlier")
 }

@@ -32,7 +32,7 @@ func (pr *Pricer) isClosed(results []Result, ppm uint64) bool {
 			fixed[i] = Priced(one)
 		}
 	}
-	_, err := combine(pr.Rule, fixed, pr.Minimum, ppm, nil)
+	_, err := combine(pr.Rule, fixed, pr.Minimum, ppm)
 	return err != nil
 }
 

@@ -44,7 +44,9 @@ func mustParse(text string) price.Price {
 
 // parseResult parses a price, a book such as "99..101", or one of the failures below.
 func parseResult(text string) rules.Result {
-	failures := map[string]error{"-": price.ErrNoSuchPair, "down": errDown, "halted": price.ErrHalted, "stale": rules.ErrStale}
+	failures := map[string]error{
+		"-": price.ErrNoSuchPair, "down": errDown, "halted": price.ErrHalted, "stale": rules.ErrStale, "skipped": price.ErrNotAsked,
+	}
 	if err := failures[text]; err != nil {
 		return rules.Failed(err)
 	}
@@ -66,7 +68,7 @@ func parseInputs(text string, legs ...*rules.Quote) (inputs []rules.Input) {
 		switch suffix {
 		case "":
 		case "reused":
-			in.Reused, in.Metered = true, true
+			in.Reused = true
 		case "plain":
 			in.HasHaltIf = false
 		default:

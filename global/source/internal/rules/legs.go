@@ -1,11 +1,24 @@
 package rules
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/price"
 )
+
+var errDirectDisagree = fmt.Errorf("%w: no direct source confirms the converted price", errDisagree)
+
+// leadsAwayFromDirect reports whether a direct source contradicts p, and the direct sources don't back it. A leg that
+// lags in a depeg makes all of its sources wrong together, and looks the same as a lone direct source that is wrong.
+func leadsAwayFromDirect(results []Result, p price.Price, ppm uint64) bool {
+	if isDirect(firstWithPrice(results, p)) {
+		return false
+	}
+	direct := filter(results, isDirect)
+	return slices.ContainsFunc(withObjectingBooks(direct, p, ppm), hasPrice) && !isBackedBy(direct, p, ppm)
+}
 
 // independent returns one result per independent source. A wrong leg makes all of its sources wrong in the same
 // way, so those that share a doubtful leg count as one: the one with their median price, or the primary source.
@@ -55,16 +68,28 @@ func isTrusted(leg *price.Quote, ppm uint64) bool {
 	if !slices.ContainsFunc(sources, hasLivePrice) {
 		return false
 	}
-	all := agreementOf(sources, 0)
-	isMedianOfEnough := all.priced >= feeds.MinTolerant && all.median == leg.Price
-	return isMedianOfEnough || isConfirmed(sources, leg.Price, ppm)
+	isMedianOfEnough := countOrigins(filter(sources, hasPrice)) >= feeds.MinTolerant && agreementOf(sources, 0).median == leg.Price
+	return isMedianOfEnough || countOrigins(agreeingWith(sources, leg.Price, ppm)) >= 2
 }
 
-// isConfirmed reports whether two independent sources agree with p. It recurses through isTrusted only once,
-// because a leg's own sources are all direct.
+// countOrigins counts the direct results, and the distinct legs of the others.
+func countOrigins(results []Result) (count int) {
+	for i, s := range results {
+		sharesLeg := func(other Result) bool { return legOf(other) == legOf(s) }
+		if isDirect(s) || !slices.ContainsFunc(results[:i], sharesLeg) {
+			count++
+		}
+	}
+	return count
+}
+
+// isConfirmed reports whether two independent sources agree with p.
 func isConfirmed(results []Result, p price.Price, ppm uint64) bool {
-	agreeing := filter(results, func(s Result) bool { return s.Price.Within(p, ppm) })
-	return len(independent(feeds.Median, agreeing, ppm)) >= 2
+	return len(independent(feeds.Median, agreeingWith(results, p, ppm), ppm)) >= 2
+}
+
+func agreeingWith(results []Result, p price.Price, ppm uint64) []Result {
+	return filter(results, func(s Result) bool { return s.Price.Within(p, ppm) })
 }
 
 // isOpposedByDirect reports whether more direct sources agree on another price than on p, which may be zero.

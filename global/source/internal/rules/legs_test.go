@@ -49,3 +49,36 @@ func TestUnconfirmedLegDoesNotOutvoteAnotherLeg(t *testing.T) {
 		expect(t, quote(feed, "600:USDT 600:USDT 600:USDT 600:USDC 600:USDC", usdt, usdc), "disagree")
 	}
 }
+
+// USDT has fallen to 0.90, but its leg still says 1, so converted sources say 4000 for a coin that is worth about 3600.
+func TestConvertedSourcesNeverLeadAwayFromTheDirectOnes(t *testing.T) {
+	t.Parallel()
+	const converted, contradicted = "4000:USDT 4000:USDT 4000:USDT ", "disagree"
+	leg := newLeg("USDT", median, "1 1 1")
+	for direct, want := range map[string][3]string{ // under first, median and a tolerance
+		"3600":         {contradicted, contradicted, contradicted},
+		"3600 down":    {contradicted, contradicted, contradicted},
+		"3550..3650":   {contradicted, contradicted, contradicted},
+		"3600 1..9000": {contradicted, contradicted, contradicted},
+		"3520 3640":    {contradicted, contradicted, "3640"},
+		"3600 3600":    {contradicted, "3600", "3600"},
+		"3990":         {"4000", "4000", "4000"},
+		"3900 4100":    {"4000", "4000", "4000"},
+		"- -":          {"4000", "4000", "4000"},
+		"down":         {"4000", "4000", "4000"},
+	} {
+		for i, feed := range []feeds.Feed{first, median, tolerant} {
+			expect(t, quote(feed, converted+direct, leg), want[i])
+		}
+	}
+}
+
+// ETH-USD has three prices, but they all rest on one source's USDT-USD.
+func TestLegIsUnconfirmedIfItsSourcesShareALeg(t *testing.T) {
+	t.Parallel()
+	usdt, usdc := newLeg("USDT", median, "0.5"), newLeg("USDC", median, "1 1")
+	median := feeds.Feed{Pair: "ETH-USD", Rule: feeds.Median}
+	for results, want := range map[string]string{"20:USDT 20:USDT 20:USDT": "disagree", "20:USDT 20:USDT 10": "10"} {
+		expect(t, quote(median, "1:ETH 1:ETH 20:USDC", quote(median, results, usdt), usdc), want)
+	}
+}

@@ -14,9 +14,8 @@ type Result struct {
 	// Books widen in a crash, so the rules still use it: it can contradict a price, and a median's tolerance can
 	// accept its midpoint.
 	wide book
-	// IsOptional is true if the source has no vote until its first price, which it hasn't had yet. Only its error is
-	// reported.
-	IsOptional bool
+	// WasUnlisted is true if the source's latest response didn't list the pair. It then has no vote while it is down.
+	WasUnlisted bool
 }
 
 // Priced returns a result with a price.
@@ -66,7 +65,7 @@ func isDirect(s Result) bool { return s.Conversion == nil }
 func IsUnlisted(s Result) bool { return errors.Is(s.Err, price.ErrNoSuchPair) }
 
 // isAbsent reports whether the rules decide as if a source weren't configured for the pair.
-func isAbsent(s Result) bool { return IsUnlisted(s) || s.IsOptional }
+func isAbsent(s Result) bool { return IsUnlisted(s) || s.WasUnlisted }
 
 func filter(results []Result, keep func(Result) bool) []Result {
 	return slices.DeleteFunc(slices.Clone(results), func(s Result) bool { return !keep(s) })

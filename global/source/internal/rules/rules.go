@@ -25,7 +25,6 @@ type Input struct {
 	Result               // in the currency of Market
 	Market    price.Pair // what the source trades
 	Leg       *Quote     // nil for a direct source
-	Metered   bool       // the source has a refresh
 	HasHaltIf bool       // the source can report a closed market
 }
 
@@ -38,11 +37,10 @@ type Quote struct {
 // Pricer prices one pair or leg.
 type Pricer struct {
 	feeds.Feed
-	objectors []string // see Remember
 }
 
-// Quote applies the rules to inputs, which are parallel to Sources. It doesn't change the Pricer, so a fetch may call
-// it after each response. The caller timestamps the quote.
+// Quote applies the rules to inputs, which are parallel to Sources. It keeps no state, so a fetch may call it after
+// each response. The caller timestamps the quote.
 func (pr *Pricer) Quote(inputs []Input, ppm uint64) *Quote {
 	q := &Quote{Quote: price.Quote{Pair: pr.Pair}, Results: make([]Result, len(inputs))}
 
@@ -50,9 +48,6 @@ func (pr *Pricer) Quote(inputs []Input, ppm uint64) *Quote {
 	for i := range inputs {
 		in := &inputs[i]
 		q.Results[i] = in.Result
-		if in.IsOptional {
-			q.Results[i].discard(in.Err) // its wide book must not object
-		}
 		if in.Leg != nil {
 			convert(&q.Results[i], in.Market, in.Leg)
 		}
@@ -62,10 +57,10 @@ func (pr *Pricer) Quote(inputs []Input, ppm uint64) *Quote {
 	rejectFalseHalts(inputs, q.Results)
 
 	// 3. Drop the reused prices that the live ones contradict (outdated.go).
-	pr.dropOutdated(inputs, q.Results, ppm)
+	dropOutdated(q.Results, ppm)
 
 	// 4. Choose a price with the tolerance (tolerance.go) or else the strict rule (strict.go, which applies first.go
-	// or median.go), and check its bounds.
+	// or median.go). Check it against the direct sources (legs.go) and its bounds.
 	q.Price, q.Err = pr.Decide(q.Results, ppm)
 	q.Sources = toSourcePrices(q.Results)
 
@@ -88,10 +83,13 @@ func (pr *Pricer) Quote(inputs []Input, ppm uint64) *Quote {
 func (pr *Pricer) Decide(results []Result, ppm uint64) (p price.Price, err error) {
 	p = pr.tolerantMedian(results, ppm)
 	if p.IsZero() {
-		p, err = combine(pr.Rule, results, pr.Minimum, ppm, pr.objectors)
+		p, err = combine(pr.Rule, results, pr.Minimum, ppm)
 		if err != nil {
 			return price.Price{}, err
 		}
+	}
+	if leadsAwayFromDirect(results, p, ppm) {
+		return price.Price{}, errDirectDisagree
 	}
 	// Only the bounds can stop a redenomination once most sources have switched to the new unit.
 	if err := pr.Bounds.Check(p); err != nil {
@@ -100,14 +98,21 @@ func (pr *Pricer) Decide(results []Result, ppm uint64) (p price.Price, err error
 	return p, nil
 }
 
-// Remember takes the final quote of a fetch, and notes the sources that contradicted the primary one.
-func (pr *Pricer) Remember(q *Quote, ppm uint64) { pr.objectors = objectorsAfter(q, pr.objectors, ppm) }
-
 // Chosen returns the result that the price came from. The quote must have a price.
 func (q *Quote) Chosen() Result { return firstWithPrice(q.Results, q.Price) }
 
 // IsConfirmed reports whether two independent sources agree with the price.
 func (q *Quote) IsConfirmed(ppm uint64) bool { return isConfirmed(q.Results, q.Price, ppm) }
+
+// IsUnsettled reports whether further results could still overturn a quote's price: none of its direct sources agrees
+// with it, or it is a tolerant median that most of the sources don't agree with.
+func (pr *Pricer) IsUnsettled(q *Quote, ppm uint64) bool {
+	listed := filter(q.Results, func(s Result) bool { return !isAbsent(s) })
+	if direct := filter(listed, isDirect); len(direct) > 0 && countNear(direct, q.Price, ppm) == 0 {
+		return true
+	}
+	return pr.IsTolerant(ppm) && !isMajority(countNear(listed, q.Price, ppm), len(listed))
+}
 
 // Median returns the median of the sources' prices, and whether most of them agree with it.
 func (q *Quote) Median(ppm uint64) (median price.Price, hasMajority bool) {

@@ -26,9 +26,8 @@ func (e tooFewError) Error() string {
 	return fmt.Sprintf("only %d sources have a price, and %d are required", e.priced, e.minimum)
 }
 
-// combine applies the strict rule to the sources' results for a pair. Prices agree if they are within ppm. objectors
-// are the sources that have contradicted the primary source since the pair last had a price.
-func combine(rule feeds.Rule, results []Result, minimum int, ppm uint64, objectors []string) (price.Price, error) {
+// combine applies the strict rule to the sources' results for a pair. Prices agree if they are within ppm.
+func combine(rule feeds.Rule, results []Result, minimum int, ppm uint64) (price.Price, error) {
 	// 1. Enough sources must have a price. Under the first rule, the primary source must be one of them.
 	priced := agreementOf(results, ppm).priced
 	if priced == 0 {
@@ -45,7 +44,7 @@ func combine(rule feeds.Rule, results []Result, minimum int, ppm uint64, objecto
 	}
 
 	// 2. The sources vote. The outcome stands, unless a wrong leg may have decided it.
-	p, err := vote(rule, results, ppm, objectors)
+	p, err := vote(rule, results, ppm)
 	legMayHaveDecided := len(doubtfulLegs(results, ppm)) > 0 && isOpposedByDirect(results, p, ppm)
 	if !legMayHaveDecided {
 		return p, err
@@ -54,7 +53,7 @@ func combine(rule feeds.Rule, results []Result, minimum int, ppm uint64, objecto
 	// 3. Repeat the vote among independent sources, so that those that share a leg can't outvote two direct sources
 	// that agree. Accept the result only if two direct sources support it, because merging votes can also remove
 	// the sources that rejected an outlier.
-	p, _ = vote(rule, independent(rule, results, ppm), ppm, objectors)
+	p, _ = vote(rule, independent(rule, results, ppm), ppm)
 	hasDirectSupport := countNear(filter(results, isDirect), p, ppm) >= 2
 	if hasDirectSupport && !isOpposedByDirect(results, p, ppm) {
 		return p, nil
@@ -64,10 +63,10 @@ func combine(rule feeds.Rule, results []Result, minimum int, ppm uint64, objecto
 
 // vote gives each result one vote. It rejects a price that rests only on one doubtful leg, if a source outside that
 // leg has a price too.
-func vote(rule feeds.Rule, results []Result, ppm uint64, objectors []string) (p price.Price, err error) {
+func vote(rule feeds.Rule, results []Result, ppm uint64) (p price.Price, err error) {
 	switch rule {
 	case feeds.First:
-		p, err = primaryOf(results, ppm, objectors)
+		p, err = primaryOf(results, ppm)
 	case feeds.Median:
 		p, err = medianOf(results, ppm)
 	default:

@@ -36,7 +36,7 @@ func TestRulesHandleFewOrDisagreeingSources(t *testing.T) {
 		{first, "4000 4000 4000 2982..3018", "4000"},
 		{median, "4210 4225 4112 4160", "disagree"},
 		{median, "150 150 149..151 149..151", "2 sources…3 …required"},
-		{first, "100 110 - -", "100"},
+		{first, "100 110 - -", "disagree"},
 		{first, "100 110.01 - -", "contradicts"},
 		{first, "100 100.5 100000 -", "100"},
 		{first, "100 - - -", "100"},

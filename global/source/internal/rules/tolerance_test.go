@@ -19,7 +19,7 @@ func TestToleranceAcceptsADisorderlyMarketWithinItsLimits(t *testing.T) {
 		"only two wide books":          {"- - -", "99..101 99..101 - -:USDT -:USDT", "apart"},
 		"three wide books":             {"- - -", "90..110 90..110 90..110 -:USDT -:USDT", "100"},
 		"books beyond the tolerance":   {"- - -", "80..110 80..110 80..110 -:USDT -:USDT", "apart"},
-		"a converted wide book":        {"0.9 0.9 -", "80 - - 98..102:USDT 98..102:USDT", "90"},
+		"a converted wide book":        {"0.9 0.9 -", "90.5 - - 98..102:USDT 98..102:USDT", "90"},
 		"lagging tight books":          {"", "97..103 97..103 97..103 110 110", "100"},
 		"two wrong direct sources":     {"1 1 1", "92 92 100 100:USDT 100:USDT", "100"},
 		"a lagging leg has a majority": {"1 1 1", "88 91 100:USDT 100:USDT 100:USDT", "91"},
@@ -27,7 +27,7 @@ func TestToleranceAcceptsADisorderlyMarketWithinItsLimits(t *testing.T) {
 			"1 1 1", "60 60 - 100:USDT 100:USDT", "60",
 		},
 		"only wide books contradict a wrong leg": {"50", "70..105 70..105 100:USDT 100:USDT 100:USDT", "disagree"},
-		"a scattered leg":                        {"0.85 0.9 0.95", "80 - - 100:USDT 100:USDT", "90"},
+		"a scattered leg":                        {"0.85 0.9 0.95", "90.5 - - 100:USDT 100:USDT", "90"},
 		"a wrong source is also the whole leg":   {"0.9", "85 100 100 100:USDT 100:USDT", "100"},
 		"all prices share a leg with one source": {"1", "- - 90:USDT 100:USDT 110:USDT", "100"},
 	} {
