@@ -6,7 +6,6 @@ import (
 	"math"
 	"math/big"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -21,7 +20,6 @@ import (
 type Contract struct {
 	Address  common.Address
 	Calldata hexutil.Bytes
-	function string // its name, without the parameters
 }
 
 // WordSize is the number of bytes in an ABI value.
@@ -34,9 +32,7 @@ func (p *parser) parseContract(v value, keys map[string]value) *Contract {
 	if !keys["exponent"].isSet() {
 		p.require(v, keys, "decimals", "18")
 	}
-	c := &Contract{Address: scalar(&p.document, keys["contract"], parseAddress)}
-	c.function, c.Calldata = p.encodeCall(keys["call"], keys["args"])
-	return c
+	return &Contract{Address: scalar(&p.document, keys["contract"], parseAddress), Calldata: p.encodeCall(keys["call"], keys["args"])}
 }
 
 // parseChain parses the keys that contracts and pools share, and returns the chain's ID.
@@ -69,53 +65,38 @@ func parseAddress(text string) (common.Address, error) {
 
 var signature = regexp.MustCompile(`^[A-Za-z_$][\w$]*\(((?:address|bool|bytes32|uint\d+)(?:,(?:address|bool|bytes32|uint\d+))*)?\)$`)
 
-// spotFunctions are the common functions that return a DEX pool's current price, or what a swap would get now.
-var spotFunctions = []string{
-	"quoteExactInputSingle", "quoteExactOutputSingle", // Uniswap v3's Quoter
-	"slot0", "getSlot0", "globalState", // Uniswap v3, Uniswap v4 and Algebra
-	"getReserves", "getAmountOut", // Uniswap v2 and Solidly
-	"get_dy", "get_dy_underlying", "get_p", "last_price", "last_prices", // Curve
-	"getSpotPrice", "getSpotPriceSansFee", // Balancer
-}
-
-// warnOfSpotPrices warns about the sources in use that call one of spotFunctions.
-func (p *parser) warnOfSpotPrices() {
-	for _, feed := range p.feedsInUse() {
-		for _, ref := range feed.Sources {
-			if s := p.file.Source(ref.Name); s != nil && s.Contract != nil && slices.Contains(spotFunctions, s.Contract.function) {
-				p.warnf(p.sourceAt[ref.Name], "%s returns a spot price, which one trade can move to any value: "+
-					"read a Uniswap v3 pool's average with a pool source instead (see docs/guides/pools.md)", s.Contract.function)
-			}
-		}
+// parseSignature returns a function's signature without spaces, and its list of parameter types.
+func parseSignature(text string) ([]string, error) {
+	name, _, _ := strings.Cut(text, "(")
+	if err := checkNotSpot(strings.TrimSpace(name)); err != nil { // first, because correcting the parameters wouldn't help
+		return nil, err
 	}
+	if parts := signature.FindStringSubmatch(strings.ReplaceAll(text, ", ", ",")); parts != nil {
+		return parts, nil
+	}
+	return nil, errors.New("want a signature without parameter names, such as convertToAssets(uint256); " +
+		"parameters may be uint8 to uint256, address, bool or bytes32")
 }
 
-// encodeCall returns the function's name and the calldata, given a signature and its list of arguments.
-func (p *parser) encodeCall(call, args value) (function string, calldata []byte) {
-	parts := scalar(&p.document, call, func(text string) ([]string, error) {
-		if parts := signature.FindStringSubmatch(strings.ReplaceAll(text, ", ", ",")); parts != nil {
-			return parts, nil
-		}
-		return nil, errors.New("want a signature without parameter names, such as convertToAssets(uint256); " +
-			"parameters may be uint8 to uint256, address, bool or bytes32")
-	})
+// encodeCall returns the calldata, given a signature and its list of arguments.
+func (p *parser) encodeCall(call, args value) (calldata []byte) {
+	parts := scalar(&p.document, call, parseSignature)
 	items := p.items(args, "[1e18]")
 	if parts == nil || (args.isSet() && items == nil) {
-		return "", nil
+		return nil
 	}
 	types := strings.FieldsFunc(parts[1], func(r rune) bool { return r == ',' })
 	if len(items) != len(types) {
 		p.failf(call, "the function takes %d arguments, but args has %d: add a line such as 'args: [1e18]', "+
 			"or correct the signature", len(types), len(items))
-		return "", nil
+		return nil
 	}
 	calldata = crypto.Keccak256([]byte(parts[0]))[:4]
 	for i, item := range items {
 		word := scalar(&p.document, item, func(text string) ([]byte, error) { return encodeArgument(types[i], text) })
 		calldata = append(calldata, common.LeftPadBytes(word, WordSize)...)
 	}
-	function, _, _ = strings.Cut(parts[0], "(")
-	return function, calldata
+	return calldata
 }
 
 // encodeArgument returns the big-endian bytes of an argument, without padding.

@@ -46,6 +46,8 @@ type parser struct {
 	sourceAt map[string]value
 	listAt   map[price.Pair]value
 	symbolAt map[entrySource]value
+	// listsSources holds the pairs whose entry replaces GP_SOURCES.
+	listsSources map[price.Pair]bool
 }
 
 // Parse parses and validates a feeds file. If it has mistakes, Parse returns them in line order and no File.
@@ -58,6 +60,8 @@ func Parse(text string, s Settings) (*File, []Problem) {
 		sourceAt: map[string]value{},
 		listAt:   map[price.Pair]value{},
 		symbolAt: map[entrySource]value{},
+
+		listsSources: map[price.Pair]bool{},
 	}
 	root := p.root(text)
 	if !root.isSet() {
@@ -72,8 +76,7 @@ func Parse(text string, s Settings) (*File, []Problem) {
 	}
 	p.checkUse()
 	p.checkReversed()
-	p.warnOfSpotPrices()
-	p.warnOfUnusedPools()
+	p.checkUnusedPools()
 	if len(p.problems) > 0 {
 		slices.SortStableFunc(p.problems, func(a, b Problem) int { return a.Line - b.Line })
 		return nil, p.problems
@@ -123,7 +126,7 @@ func (p *parser) addEntry(v value) {
 		feed.Rule = Median
 	}
 	if keys["sources"].isSet() {
-		feed.Sources = p.parseRefs(keys["sources"], pair)
+		feed.Sources, p.listsSources[pair] = p.parseRefs(keys["sources"], pair), true
 		if feed.Tolerance > 0 && len(feed.Sources) < MinTolerant {
 			p.failf(keys["tolerance"], "it needs at least %d sources: add more, or remove it", MinTolerant)
 		}

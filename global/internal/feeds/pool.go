@@ -76,9 +76,9 @@ func parseWindow(text string) (time.Duration, error) {
 	return window.Truncate(time.Second), nil
 }
 
-// warnOfUnusedPools catches a missing entry under pairs. The exchanges would then price the token, or another coin
-// with its symbol.
-func (p *parser) warnOfUnusedPools() {
+// checkUnusedPools catches a missing entry under pairs. That is an error if GP_SOURCES would price the pool's token
+// instead, because the exchanges may list another coin with its symbol.
+func (p *parser) checkUnusedPools() {
 	pairs := slices.Concat(p.Pairs, p.file.Pairs())
 	used := map[string]bool{}
 	for _, feed := range p.file.Needed(pairs, p.Defaults) {
@@ -87,9 +87,18 @@ func (p *parser) warnOfUnusedPools() {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.file.sources)) {
-		if s := p.file.sources[name]; s.Pool != nil && !used[name] {
-			p.warnf(p.sourceAt[name], "no pair uses this pool: under pairs, add a line such as '%s-USD: {sources: [%s:%s]}'",
-				s.Pair.Base(), name, s.Pair.Quote())
+		s := p.file.sources[name]
+		if s.Pool == nil || used[name] {
+			continue
 		}
+		usesDefaults := func(feed Feed) bool { return feed.Pair.Base() == s.Pair.Base() && !p.listsSources[feed.Pair] }
+		inUse := p.feedsInUse()
+		if i := slices.IndexFunc(inUse, usesDefaults); i >= 0 {
+			p.failf(p.sourceAt[name], "no pair uses this pool, so %s would be priced by GP_SOURCES, maybe as another coin: "+
+				"under pairs, add '%[1]s: {sources: [%s:%s]}', or remove the pool", inUse[i].Pair, name, s.Pair.Quote())
+			continue
+		}
+		p.warnf(p.sourceAt[name], "no pair uses this pool: under pairs, add a line such as '%s-USD: {sources: [%s:%s]}'",
+			s.Pair.Base(), name, s.Pair.Quote())
 	}
 }

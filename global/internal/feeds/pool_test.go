@@ -73,3 +73,20 @@ func TestUnusedPoolGetsAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestUnusedPoolIsRejectedIfExchangesWouldPriceItsToken(t *testing.T) {
+	t.Parallel()
+	sources, _, _ := strings.Cut(poolFile, "pairs:")
+	s := settings(0)
+	s.Pairs = append(s.Pairs, "ACME-EUR")
+	for entries, isRejected := range map[string]bool{
+		"":                                       true,
+		"pairs: {ACME-EUR: {min: 1}}":            true,
+		"pairs: {ACME-EUR: {sources: [kraken]}}": false,
+	} {
+		_, problems := feeds.Parse(sources+entries, s)
+		if message.Mentions(fmt.Sprint(problems), "ACME-EUR: {sources: [dex:ETH]}…remove the pool") != isRejected {
+			t.Errorf("%q: got the problems %v, want the pool rejected: %t", entries, problems, isRejected)
+		}
+	}
+}

@@ -80,7 +80,7 @@ func (p *parser) checkReversed() {
 			if setsPrice {
 				p.failf(at, "%s: %s", mistake, fix)
 			} else {
-				p.warnf(at, "%s, so this node inverts its price, but older nodes don't: %s", mistake, fix)
+				p.warnf(at, "%s, so this node inverts its price: %s", mistake, fix)
 			}
 		}
 	}
