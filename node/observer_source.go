@@ -45,6 +45,9 @@ func openSource(ctx context.Context, env environment, m memory, series *store.Se
 	if env.cfg.Feeds != nil { // otherwise no pair can be halted
 		market.LastSigned = lastSigned(ctx, env, m, series)
 	}
+	for _, correction := range market.Corrections() {
+		env.log.Info("symbol corrected", "detail", correction, "remedy", "If you mean another coin, set symbols in GP_FEEDS.")
+	}
 	opened.add(func() error {
 		market.Close()
 		return nil
@@ -73,6 +76,7 @@ func Market(
 	cfg config.Config, now func() time.Time, asked func(source string, answers int, err error),
 ) *source.Market {
 	return source.New(source.Config{
+		Pairs:           cfg.Pairs,
 		Sources:         cfg.Sources,
 		Rule:            cfg.PriceRule,
 		Minimum:         cfg.MinimumSources,

@@ -23,8 +23,11 @@ func TestToleranceThatNoPairUsesWarns(t *testing.T) { //nolint:paralleltest // a
 		"every entry has its own": {"first", three, "ETH-USD: {tolerance: 5%}, BTC-USD: {tolerance: 5%}", ""},
 		"an entry's own is idle":  {"median", two, "ETH-USD: {tolerance: 5%}, BTC-USD: {sources: [" + three + "]}", "ETH-USD…three"},
 		"a leg's own is idle": {
-			"median", three, "ETH-USD: {sources: [kraken:BTC]}, BTC-USD: {tolerance: 5%, sources: [kraken, bitstamp:EUR, gemini]}",
-			"BTC-USD…conversions…three",
+			"median", three, "ETH-USD: {sources: [kraken:SOL]}, SOL-USD: {tolerance: 5%, sources: [kraken, bitstamp:EUR, gemini]}",
+			"SOL-USD…conversions…three",
+		},
+		"a signed leg keeps its converted sources": {
+			"median", three, "ETH-USD: {sources: [kraken:BTC]}, BTC-USD: {tolerance: 5%, sources: [kraken, bitstamp:EUR, gemini]}", "",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

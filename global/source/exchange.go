@@ -85,7 +85,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Address:          "https://api.coinbase.com",
 			Names:            coinbaseNames(),
 			hasAllCurrencies: true,
-			Unknown:          "invalid",
+			Unknown:          "invalid|currency not recognized",
 			One: Call{
 				Get:    "/v2/exchange-rates?currency={BASE}",
 				Answer: `{"data":{"currency":"{BASE}","rates":{"{QUOTE}":"{BID}"}}}`,
@@ -164,7 +164,8 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 				"USDT": "UST", "USDC": "UDC", "ALGO": "ALG", "ATOM": "ATO", "BCH": "BCHN", "DASH": "DSH",
 				"IOTA": "IOT", "MANA": "MNA", "QTUM": "QTM", "TUSD": "TSD", "WBTC": "WBT",
 				"LUNA": "LUNA2", "LUNC": "LUNA", "USTC": "TERRAUST", "AMPL": "AMP",
-				"UST": "-", "WBT": "-", "AMP": "-", // these would return Tether, wrapped bitcoin and Ampleforth
+				// These would return Tether, wrapped bitcoin and Ampleforth.
+				"UST": neverListed, "WBT": neverListed, "AMP": neverListed,
 			},
 			Unknown: "10020",
 			Limit:   Limit{Requests: 30, Per: time.Minute},

@@ -33,6 +33,8 @@ var responses = map[string][]struct {
 		{200, `{"data":{"currency":"USD","rates":{"USD":"1","EUR":"0.9"}}}`, "no prices"}, // the request was for ETH
 		{200, `{"data":{"rates":{"USD":"3280.25"}}}`, "no prices"},
 		{400, `{"errors":[{"id":"invalid_request","message":"Currency is invalid"}]}`, unknown},
+		{400, `{"error":"base currency not recognized","code":3}`, unknown},
+		{503, `{"error":"base currency not recognized","code":3}`, "status 503"},
 		{429, `{"errors":[{"id":"rate_limit_exceeded","message":"Too many requests"}]}`, "status 429"},
 		{503, `{"data":{"currency":"ETH","rates":{"USD":"3280.25"}}}`, "status 503"}, // the body has a price, but the status counts
 		{500, `{"data":{"currency":"ETH","rates":{"USD":"3280.25"}}}`, "status 500"},
@@ -41,6 +43,7 @@ var responses = map[string][]struct {
 		// The last trade was a year ago, but the order book is current.
 		{200, `{"ask":"3280.50","bid":"3280.00","price":"3100","trade_id":123,"time":"2025-10-22T03:13:31.3484Z"}`, "3280.25"},
 		{404, `{"message":"NotFound"}`, unknown},
+		{400, `{"message":"Not allowed for delisted products"}`, unknown},
 		{404, `<html>not found</html>`, "status 404"}, // from a proxy
 		{429, `{"message":"Public rate limit exceeded"}`, "status 429"},
 	},

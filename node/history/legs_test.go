@@ -27,7 +27,8 @@ func (f *fetcher) check() health.Check {
 	return health.Judge("sources", health.Snapshot{Policy: policy, Sources: f.Sources(), Thin: f.Thin()})
 }
 
-// BTC-USD is signed, and is also the leg of ETH-USD. An overloaded node fetches the two pairs in turn.
+// BTC-USD is signed, and the leg of ETH-USD has the same symbols, as a coin and a national currency can. An overloaded
+// node fetches the two pairs in turn.
 func TestLegIsCheckedApartFromItsSignedPair(t *testing.T) {
 	t.Parallel()
 	const name = "BTC-USD in conversions from BTC"

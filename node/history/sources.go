@@ -176,13 +176,13 @@ func (h *History) isSignedBeforeStart(attempts []*attempt, pair price.Pair) bool
 }
 
 // WithLegs returns the quotes, followed by the legs of their conversions that aren't among them. The result
-// has one quote per pair, so it doesn't suit checks: a leg can have fewer sources than the signed pair that hides it.
+// has one quote per pair, so it doesn't suit checks: a signed coin can hide the leg of a currency with its symbol.
 func WithLegs(quotes []price.Quote) []price.Quote {
 	all := slices.Clip(quotes)
 	var seen []*price.Quote
-	for i := range quotes {
-		for k := range quotes[i].Sources {
-			c := quotes[i].Sources[k].Conversion
+	for i := 0; i < len(all); i++ { // a leg may have legs
+		for k := range all[i].Sources {
+			c := all[i].Sources[k].Conversion
 			if c == nil || slices.Contains(seen, c.Leg) {
 				continue
 			}

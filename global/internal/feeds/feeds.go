@@ -140,8 +140,12 @@ func (f *File) Feed(pair price.Pair, defaults Feed) Feed {
 	return feed
 }
 
+// LegRule is the default rule of a leg. Under First, one exchange would set the price of every converted pair.
+const LegRule = Median
+
 // Leg returns the feed that converts a price from one currency to another. Its pair is either FROM-TO, to
-// multiply by, or TO-FROM, to divide by. It has only direct sources, so conversions can't form a cycle.
+// multiply by, or TO-FROM, to divide by. It has only direct sources. If that pair is signed, package source converts
+// with the pair's own feed instead.
 func (f *File) Leg(from, to string, defaults Feed) Feed {
 	pair, inverse := price.Pair(from+"-"+to), price.Pair(to+"-"+from)
 	_, hasPair := f.entry(pair)
@@ -149,7 +153,7 @@ func (f *File) Leg(from, to string, defaults Feed) Feed {
 	if !hasPair && (hasInverse || quoteRank(from) > quoteRank(to)) {
 		pair = inverse
 	}
-	defaults.Rule = Median                      // under first, one exchange would set the price of every converted pair
+	defaults.Rule = LegRule
 	defaults.Minimum = min(defaults.Minimum, 2) // a higher minimum was meant to include converted sources
 	leg := f.Feed(pair, defaults)
 	leg.Sources = slices.DeleteFunc(leg.Sources, func(r Ref) bool { return r.Via != "" })
@@ -162,7 +166,7 @@ func quoteRank(symbol string) int {
 	return slices.Index([]string{"ETH", "BTC", "USDC", "USDT", "EUR", "GBP", "USD"}, symbol)
 }
 
-// Needed returns the feeds of the pairs, and the legs that they convert with.
+// Needed returns the feeds of the pairs, and the legs that they convert with, unless those are among the pairs.
 func (f *File) Needed(pairs []price.Pair, defaults Feed) []Feed {
 	var needed []Feed
 	seen := map[[2]string]bool{}
@@ -172,7 +176,9 @@ func (f *File) Needed(pairs []price.Pair, defaults Feed) []Feed {
 		for _, ref := range feed.Sources {
 			if key := [2]string{ref.Via, pair.Quote()}; ref.Via != "" && !seen[key] {
 				seen[key] = true
-				needed = append(needed, f.Leg(ref.Via, pair.Quote(), defaults))
+				if leg := f.Leg(ref.Via, pair.Quote(), defaults); !slices.Contains(pairs, leg.Pair) {
+					needed = append(needed, leg)
+				}
 			}
 		}
 	}

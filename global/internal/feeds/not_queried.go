@@ -17,6 +17,9 @@ func (e *notQueriedError) Unwrap() error { return price.ErrNoSuchPair }
 // Remedy returns what an operator can do besides choosing other sources, or "".
 func (e *notQueriedError) Remedy() string { return e.remedy }
 
+// NotQueried returns the error of a source that is never queried for a pair.
+func NotQueried(reason, remedy string) error { return &notQueriedError{reason, remedy} }
+
 // WhyNotQueried returns nil if ref needs a request to its source in order to price pair, given the source's usual quote
 // currencies.
 func (f *File) WhyNotQueried(ref Ref, pair price.Pair, usual []string) error {

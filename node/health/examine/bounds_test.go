@@ -96,16 +96,16 @@ func TestBoundsAdviceStaysShortForManyPairs(t *testing.T) {
 	}
 }
 
-func TestBoundsAdviceJoinsWarningAboutFailedSource(t *testing.T) {
+func TestBoundsAdviceJoinsWarningAboutALoneSource(t *testing.T) {
 	t.Parallel()
 	got := sourcesCheck(t, `
 sources:
   fund: {url: 'API', price: $.nav, pair: ACME-USD}
-  broken: {url: 'API', price: $.missing, pair: ETH-USD}
+  desk: {url: 'API', price: $.nav, pair: OTC-USD}
 pairs:
   ACME-USD: {sources: [fund]}
-  ETH-USD: {sources: [coinbase, broken]}`, "ACME-USD", "ETH-USD")
-	for _, want := range []string{"ETH-USD", "ACME-USD (fund)", "pairs.ACME-USD: {min: 52, max: 210}"} {
+  OTC-USD: {sources: [desk, coinbase]}`, "ACME-USD", "OTC-USD")
+	for _, want := range []string{"only source with a price for OTC-USD", "ACME-USD (fund)", "pairs.ACME-USD: {min: 52, max: 210}"} {
 		if got.State != warning || !strings.Contains(got.Detail+got.Remedy, want) {
 			t.Errorf("got %+v, want a warning that contains %q", got, want)
 		}

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// ACME-USD is signed, and is also the leg of STACME-USD.
-func TestLegIsCheckedApartFromItsSignedPair(t *testing.T) {
+// ACME-USD is the leg of STACME-USD. It has its converted sources only if it is signed too.
+func TestLegIsCheckedWithTheSourcesThatItUses(t *testing.T) {
 	t.Parallel()
 	const file = `
 sources:
@@ -24,18 +26,37 @@ pairs:
   USDT-USD: {sources: [peg]}
   ACME-USD: {%s}`
 	const leg = "ACME-USD in conversions from ACME"
-	for entry, want := range map[string]string{
-		"sources: [a, b, 'tether:USDT']":                   "",
-		"sources: [a, 'tether:USDT']":                      "only one source and no min or max: " + leg + " (a)",
-		"sources: [a]":                                     "only one source and no min or max: ACME-USD (a)",
-		"rule: first, sources: [a, broken, 'tether:USDT']": "a is the only source with a price for " + leg,
-		"sources: [a, broken]":                             "a is the only source with a price for ACME-USD",
-		"rule: median, tolerance: 10%, sources: [a, b, c, broken, 'tether:USDT', 'tether2:USDT']": "too few sources to keep pricing " +
-			leg + " through a crash: only 3 of 4 have a price for " + leg + " (a, b, c)",
+	const (
+		unbounded = "only one source and no min or max: "
+		alone     = "a is the only source with a price for "
+	)
+	for _, c := range []struct{ entry, ifSigned, otherwise string }{
+		{"sources: [a, b, 'tether:USDT']", "", ""},
+		{"sources: [a, 'tether:USDT']", "", unbounded + leg + " (a)"},
+		{"sources: [a]", unbounded + "ACME-USD (a)", unbounded + leg + " (a)"},
+		{"rule: first, sources: [a, coinbase]", alone + "ACME-USD", alone + leg},
+		{
+			"rule: median, tolerance: 10%, sources: [a, b, c, broken, 'tether:USDT', 'tether2:USDT']", "",
+			"too few sources to keep pricing " + leg + " through a crash: only 3 of 4 have a price for " + leg + " (a, b, c)",
+		},
 	} {
-		got := sourcesCheck(t, fmt.Sprintf(file, entry), "STACME-USD", "ACME-USD")
-		if got.Detail != want || strings.Contains(got.Remedy, "direct") != strings.Contains(want, leg) {
-			t.Errorf("%s: got %+v, want %q, and advice about direct sources only for the leg", entry, got, want)
+		check := func(want string, pairs ...price.Pair) {
+			got := sourcesCheck(t, fmt.Sprintf(file, c.entry), pairs...)
+			if got.Detail != want || strings.Contains(got.Remedy, "direct") != strings.Contains(want, leg) {
+				t.Errorf("%s, signing %s: got %+v, want %q, and advice about direct sources only for the leg", c.entry, pairs, got, want)
+			}
 		}
+		check(c.ifSigned, "STACME-USD", "ACME-USD")
+		check(c.otherwise, "STACME-USD")
+	}
+}
+
+func TestDoctorNamesACorrectedSymbol(t *testing.T) {
+	t.Parallel()
+	cfg := validConfig(t)
+	cfg.Pairs = append(cfg.Pairs, "LIT-USD")
+	const want = "coinbase is queried for LIGHTER instead of LIT"
+	if got := run(t, cfg)["price"].Detail; !strings.Contains(got, want) {
+		t.Errorf("got %q, want it to mention %q", got, want)
 	}
 }

@@ -55,6 +55,9 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	ofCulprit, ofOthers := e.listResponses(quotes, culprit)
 	depths, poolWarnings := e.reviewPools()
 	ofOthers += depths
+	for _, correction := range market.Corrections() {
+		ofOthers += "\n" + correction
+	}
 	if culprit != "" && ofOthers != "" {
 		ofOthers = "\n" + ofOthers // a paragraph of its own
 		check.Background = ofOthers

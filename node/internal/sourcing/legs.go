@@ -1,8 +1,8 @@
 // Package sourcing holds what the node's history and its health checks share about legs and delistings.
 //
-// A leg uses only the direct sources of its pair, and may use another rule, so it is never the same thing as the
-// signed pair. Checks therefore examine every leg under a name of its own ([WithLegs]), and report a finding that
-// a leg shares with its pair only once ([Distinct]).
+// A leg uses only the direct sources of its pair, unless that pair is signed, and a fetch may have a leg without its
+// pair. Checks therefore examine every leg under a name of its own ([WithLegs]), and report a finding that a leg
+// shares with its pair only once ([Distinct]).
 package sourcing
 
 import (
@@ -15,8 +15,8 @@ import (
 // legInfix starts with a space, so that a leg's name sorts directly after its pair.
 const legInfix = " in conversions from "
 
-// WithLegs returns the quotes, followed by each leg that they convert with. A leg's Pair is replaced by a name such
-// as "USDT-USD in conversions from USDT".
+// WithLegs returns the quotes, followed by each leg that they or their legs convert with. A leg's Pair is replaced by
+// a name such as "USDT-USD in conversions from USDT".
 func WithLegs(quotes []price.Quote) []price.Quote {
 	type leg struct {
 		pair price.Pair
@@ -24,9 +24,9 @@ func WithLegs(quotes []price.Quote) []price.Quote {
 	}
 	all := slices.Clip(quotes)
 	seen := map[leg]bool{}
-	for i := range quotes {
-		for k := range quotes[i].Sources {
-			c := quotes[i].Sources[k].Conversion
+	for i := 0; i < len(all); i++ {
+		for k := range all[i].Sources {
+			c := all[i].Sources[k].Conversion
 			if c == nil {
 				continue
 			}
@@ -64,5 +64,5 @@ func LegHint(names string) string {
 	if !strings.Contains(names, legInfix) {
 		return ""
 	}
-	return " Conversions use only a pair's direct sources, not those written as SOURCE:CURRENCY."
+	return " Unless a pair is in GP_PAIRS, conversions use only its direct sources, not those written as SOURCE:CURRENCY."
 }

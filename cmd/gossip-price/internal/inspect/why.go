@@ -169,30 +169,12 @@ func explain(r *history.Round, network *members.Network, isLatest bool) string {
 	for _, p := range r.Sources {
 		if slices.Contains(detailed, p.Pair) || len(r.Prices) <= maxDetailedPairs { // the latter includes legs
 			fmt.Fprintf(&b, "\nThis node's sources for %s\n  %s\n", p.Pair, p.Join("\n  "))
-			if user := narrowerLegUser(r, p); user != "" {
-				fmt.Fprintf(&b, "  Conversions use only the direct sources. Use --pair %s to see them.\n", user)
-			}
 		}
 	}
 	if len(r.Prices) > maxDetailedPairs {
 		b.WriteString("\nUse --pair PAIR to see any pair's observations and sources.\n")
 	}
 	return b.String()
-}
-
-// narrowerLegUser returns a pair that converts with p's pair, if that leg has fewer sources than p. A round has one
-// entry per pair, so it includes such a leg only if the signed pair is filtered out.
-func narrowerLegUser(r *history.Round, p history.PairSources) price.Pair {
-	if !slices.ContainsFunc(p.Answers, func(a history.SourceAnswer) bool { return a.Conversion != nil }) {
-		return ""
-	}
-	usesLeg := func(a history.SourceAnswer) bool { return a.Conversion != nil && a.Conversion.Leg == p.Pair }
-	for _, user := range r.Sources {
-		if slices.ContainsFunc(user.Answers, usesLeg) {
-			return user.Pair
-		}
-	}
-	return ""
 }
 
 // detailedPairs selects which of many pairs to show in full: those without a price, then those with a failing source.

@@ -96,19 +96,3 @@ func TestWhyDoesNotRepeatAHaltAsThePairsError(t *testing.T) {
 		}
 	}
 }
-
-func TestWhySaysThatALegHasFewerSourcesThanItsPair(t *testing.T) {
-	t.Parallel()
-	const (
-		direct    = `{"source":"kraken","price":"7"}`
-		converted = `{"source":"okx","price":"10","conversion":{"pair":"EUR-USDT","price":"10","leg":"USDT-USD","leg_price":"1"}}`
-		user      = `{"pair":"A-USD","answers":[{"source":"fund","price":"7",` +
-			`"conversion":{"pair":"A-EUR","price":"1","leg":"EUR-USD","leg_price":"7"}}]}`
-	)
-	for answers, want := range map[string]int{direct: 0, direct + "," + converted: 1} {
-		got := explainSources(t, 2, user+`,{"pair":"EUR-USD","answers":[`+answers+`]}`)
-		if notes := strings.Count(got, "only the direct sources. Use --pair A-USD"); notes != want {
-			t.Errorf("got %d notes about the leg, want %d:\n%s", notes, want, got)
-		}
-	}
-}

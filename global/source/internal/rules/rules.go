@@ -7,6 +7,7 @@
 //   - A leg is the rate that converts a source's price to the pair's currency. A direct source needs none.
 //   - A leg is trusted if it has a live price, and no single wrong source can have set it. It is doubtful if it
 //     isn't trusted, or if two of the pair's direct sources agree (legs.go).
+//   - Results back a price if one agrees with it, or two lie on either side of it (agreement.go).
 //   - A result is live unless it is reused from an earlier fetch, because its source has a refresh.
 //   - A wide book has a spread of more than 1% (spread.go).
 package rules
