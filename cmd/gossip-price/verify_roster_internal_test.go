@@ -131,7 +131,7 @@ func TestOnlyCommandsThatNeedTheRosterFailOnABadOne(t *testing.T) {
 	rows, _ := signedRows(t, "acme", 1)
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, `{"ready":true}`)
+		_, _ = io.WriteString(w, `{"status":"ok","checks":[],"self":"0x0000000000000000000000000000000000000001","rounds":[],"ready":true}`)
 	}))
 	defer node.Close()
 	t.Setenv("HOME", t.TempDir())

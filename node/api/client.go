@@ -1,51 +1,71 @@
 package api
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"mime"
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	fastjson "github.com/go-json-experiment/json/v1"
-	"golang.org/x/net/http/httpproxy"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/node/internal/nodehttp"
 )
 
-const (
-	// clientTimeout is the time limit for a request, other than a stream.
-	clientTimeout = 10 * time.Second
-	maxRedirects  = 10
-)
+const maxRedirects = 10
 
 // Limits on the size of a response, in bytes after decompression. A node's responses are always smaller.
 const (
-	maxMessage  = 32 << 10 // one price, or one line of the stream; the table limits a row to 16 KiB
+	maxPrice    = 32 << 10 // a relay keeps one response per pair; the table limits a row to 16 KiB
 	maxResponse = 10 << 20 // 500 rows
 	maxRounds   = 64 << 20 // all the observations that fit in history.MaxBytes
-	// bytesPerValue limits the number of values too, because 3 bytes of JSON can decode to a large struct.
-	bytesPerValue = 32
 )
+
+// expectations describes the response of each route, by the end of its URL. The first match applies.
+var expectations = []struct {
+	route *regexp.Regexp
+	want  nodehttp.Expectation
+}{
+	{regexp.MustCompile(`/v1/prices$`), nodehttp.Expectation{Field: "prices", MaxBytes: maxResponse}},
+	{regexp.MustCompile(`/v1/prices/latest$`), nodehttp.Expectation{Field: "proof", MaxBytes: maxPrice}},
+	{regexp.MustCompile(`/v1/prices/\w+$`), nodehttp.Expectation{Field: "sign_data", MaxBytes: maxPrice}},
+	{regexp.MustCompile(`/v1/candles$`), nodehttp.Expectation{Field: "candles", MaxBytes: maxResponse}},
+	{regexp.MustCompile(`/v1/(pairs|halts)$`), nodehttp.Expectation{Field: "pairs", MaxBytes: maxResponse}},
+	{regexp.MustCompile(`/v1/roster$`), nodehttp.Expectation{Field: "periods", MaxBytes: maxResponse}},
+	{regexp.MustCompile(`/v1/rounds$`), nodehttp.Expectation{Field: "rounds", MaxBytes: maxRounds}},
+	{regexp.MustCompile(`/v1/rounds/[^/]+$`), nodehttp.Expectation{Field: "round", MaxBytes: maxRounds}},
+	{regexp.MustCompile(`/v1/network$`), nodehttp.Expectation{Field: "self", MaxBytes: maxResponse}},
+	{regexp.MustCompile(`/v1/checks$`), nodehttp.Expectation{Field: "checks", MaxBytes: maxResponse}},
+	{regexp.MustCompile(`/v1/summary$`), nodehttp.Expectation{Field: "headline", MaxBytes: maxResponse}},
+	{regexp.MustCompile(`/healthz$`), nodehttp.Expectation{Field: "status", MaxBytes: maxResponse}},
+	{regexp.MustCompile(`/readyz$`), nodehttp.Expectation{Field: "ready", MaxBytes: maxResponse, OrStatus: http.StatusServiceUnavailable}},
+}
+
+// expectationFor takes the whole URL, because a health probe's base URL may include the route.
+func expectationFor(target string) nodehttp.Expectation {
+	for _, e := range expectations {
+		if e.route.MatchString(target) {
+			return e.want
+		}
+	}
+	return nodehttp.Expectation{MaxBytes: maxResponse}
+}
 
 // Client is an HTTP client for a node's API. It verifies nothing, so read prices with
 // [github.com/gossip-price/gossip-price/node/client] instead. It is safe for concurrent use.
 type Client struct {
 	base string
-	http http.Client
+	node nodehttp.Client
 }
 
 // NewClient returns a client for the node at base, which is either a URL such as http://10.0.0.7:9000 or a
@@ -54,25 +74,10 @@ func NewClient(base string) *Client {
 	if !strings.Contains(base, "://") {
 		base = "http://" + dialAddress(base)
 	}
-	return &Client{
-		base: strings.TrimRight(base, "/"),
-		http: http.Client{
-			Timeout: clientTimeout, CheckRedirect: checkRedirect,
-			Transport: newTransport(base),
-		},
-	}
+	node := nodehttp.New(base, nil, nil)
+	node.HTTP.CheckRedirect = checkRedirect
+	return &Client{base: strings.TrimRight(base, "/"), node: node}
 }
-
-func newTransport(base string) http.RoundTripper {
-	node, err := url.Parse(base)
-	if err != nil {
-		node = new(url.URL) // each request reports the invalid URL
-	}
-	proxy, _ := httpproxy.FromEnvironment().ProxyFunc()(node)
-	return nodehttp.NewTransport(node, proxy)
-}
-
-var errRedirect = errors.New("redirects")
 
 // checkRedirect allows what a reverse proxy does: a redirect within one origin, or to HTTPS on the same host. Any
 // other target could be a private service that only this client can reach.
@@ -82,10 +87,8 @@ func checkRedirect(req *http.Request, via []*http.Request) error {
 		return cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
 	}
 	allowed := from.Scheme == to.Scheme && port(from) == port(to) || from.Scheme == "http" && to.Scheme == "https"
-	if !allowed || !strings.EqualFold(from.Hostname(), to.Hostname()) {
-		return fmt.Errorf("%w to %.200s; if you trust that server, use its URL instead", errRedirect, to.Scheme+"://"+to.Host)
-	} else if len(via) == maxRedirects {
-		return fmt.Errorf("%w %d times in a row; check its reverse proxy", errRedirect, maxRedirects)
+	if !allowed || !strings.EqualFold(from.Hostname(), to.Hostname()) || len(via) == maxRedirects {
+		return http.ErrUseLastResponse
 	}
 	return nil
 }
@@ -104,7 +107,7 @@ func (c *Client) URL() string {
 	if u, err := url.Parse(c.base); err == nil {
 		return u.Redacted()
 	}
-	return c.base
+	return "an invalid URL" // whose password can't be found
 }
 
 // List implements store.Lister. It always lists the node's own network, and ignores q.Step and q.Created. Pass it
@@ -139,7 +142,7 @@ func (c *Client) Candles(ctx context.Context, q store.CandleQuery) (store.Candle
 		Next    time.Time
 	}
 	patient := *c
-	patient.http.Timeout += candleWait
+	patient.node.HTTP.Timeout += candleWait
 	err := patient.Get(ctx, "/v1/candles", query, &result)
 	return store.CandlePage(result), err
 }
@@ -153,81 +156,30 @@ func setRange(query url.Values, since, until time.Time) {
 	}
 }
 
-// Get requests a path such as /v1/checks and decodes the JSON response into result, including a 503 response
-// from /readyz. Errors are suitable for showing to users, and match ErrNotFound on a 404. If ctx is canceled
-// before the response arrives, Get returns ctx.Err().
+// Get requests a path such as /v1/checks and decodes the JSON response into result. Any status but 200 is an error,
+// except for the 503 with which /readyz lists its problems. So is a response that lacks the route's main field.
+//
+// Errors are suitable for showing to users, and match ErrNotFound on a node's 404. If ctx is canceled before the
+// response arrives, Get returns ctx.Err().
 func (c *Client) Get(ctx context.Context, path string, query url.Values, result any) error {
 	return c.get(ctx, path, query, result, json.Unmarshal)
 }
 
-type unmarshaler func(data []byte, result any) error
-
-func (c *Client) get(ctx context.Context, path string, query url.Values, result any, unmarshal unmarshaler) error {
+func (c *Client) get(ctx context.Context, path string, query url.Values, result any, unmarshal func([]byte, any) error) error {
 	target := path
 	if len(query) > 0 {
 		target += "?" + query.Encode()
 	}
-	resp, err := c.sendRequest(ctx, &c.http, target)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	limit := maxResponse
-	if path == "/v1/prices/latest" { // a relay keeps one response per pair
-		limit = maxMessage
-	} else if strings.HasPrefix(path, "/v1/rounds") {
-		limit = maxRounds
-	}
-	var problem problemError
-	switch media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")); {
-	case resp.StatusCode == http.StatusTooManyRequests: // from a proxy, in any format
-		return problemf(resp.StatusCode, "too many requests to %s (HTTP 429); retry later", c.URL())
-	case media == mediaJSON:
-		if err := decode(resp.Body, limit, result, unmarshal); err != nil {
-			return fmt.Errorf("read response from %s: %.300w", c.URL()+path, err)
-		}
-		return nil
-	case media == mediaProblem && decode(resp.Body, maxMessage, &problem, json.Unmarshal) == nil:
-		return problemf(problem.Status, "%.500s", problem.Detail)
-	}
-	return fmt.Errorf("%s is not a gossip-price node (HTTP %.80s); check the URL", c.URL(), resp.Status)
-}
-
-// decode decodes a JSON body of at most limit bytes. The number of commas bounds the length of its arrays.
-func decode(body io.Reader, limit int, result any, unmarshal unmarshaler) error {
-	data, err := nodehttp.ReadBody(body, limit)
-	if values := limit / bytesPerValue; errors.Is(err, nodehttp.ErrTooLarge) || bytes.Count(data, []byte(",")) > values {
-		return fmt.Errorf("too large: a node sends at most %d KiB and %d values; check the URL", limit>>10, values)
+	response, err := c.node.Get(ctx, target, expectationFor(c.node.URL+path))
+	if status, ok := errors.AsType[*nodehttp.StatusError](err); ok && status.IsProblem && status.Status == http.StatusNotFound {
+		return fmt.Errorf("%w%.0w", err, ErrNotFound) // %.0w wraps the sentinel without printing it
 	} else if err != nil {
 		return err
-	} else if !utf8.Valid(data) { // each invalid byte would decode to three
-		return errors.New("invalid UTF-8; check the URL")
 	}
-	return unmarshal(data, result)
-}
-
-// sendRequest sends a GET request for target, a path with an optional query. The caller must close the body.
-func (c *Client) sendRequest(ctx context.Context, via *http.Client, target string) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.base+target, http.NoBody)
-	if err != nil {
-		return nil, fmt.Errorf("invalid node URL %q: expected a URL such as http://127.0.0.1:9000", c.base)
+	if err := unmarshal(response.JSON, result); err != nil {
+		return fmt.Errorf("read response from %s: %.300w", c.node.URL+path, err)
 	}
-	resp, err := via.Do(req)
-	if err != nil {
-		return nil, c.explainFailure(ctx, err)
-	}
-	return resp, nil
-}
-
-// explainFailure converts a transport error to a message that suggests a fix.
-func (c *Client) explainFailure(ctx context.Context, err error) error {
-	switch {
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case errors.Is(err, errRedirect):
-		return fmt.Errorf("the node at %s %w", c.URL(), errors.Unwrap(err))
-	}
-	return nodehttp.Explain(err, c.URL(), c.http.Timeout)
+	return nil
 }
 
 // maxSilence is the idle timeout for a stream. A node sends a line at least every 15 s.
@@ -247,49 +199,41 @@ func (c *Client) Follow(ctx context.Context, opened func() error, onPrice func(c
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// readStream opens the stream and calls onPrice for each price. Every line received resets the silence timer.
+// readStream opens the stream and calls onPrice for each price. Every event resets the silence timer.
 func (c *Client) readStream(
 	ctx context.Context, silence *time.Timer, opened func() error, onPrice func(consensus.Row) error,
 ) error {
-	withoutTimeout := &http.Client{Transport: c.http.Transport, CheckRedirect: checkRedirect}
-	resp, err := c.sendRequest(ctx, withoutTimeout, "/v1/stream")
+	resp, err := c.node.OpenStream(ctx, "/v1/stream")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.Header.Get("Content-Type") != mediaStream {
-		return c.streamError(resp)
+		return fmt.Errorf("%w from %s: it is not an event stream; check the URL", nodehttp.ErrMalformed, c.node.URL)
 	}
 	if opened != nil {
 		if err := opened(); err != nil {
 			return err
 		}
 	}
-	lines := bufio.NewScanner(resp.Body)
-	lines.Buffer(nil, maxMessage)
-	for lines.Scan() {
+	events := nodehttp.NewEventReader(resp.Body)
+	for {
+		event, err := events.Next()
+		if errors.Is(err, io.EOF) {
+			return fmt.Errorf("the node at %s closed the stream", c.URL())
+		} else if err != nil {
+			return fmt.Errorf("read the stream from %s: %w", c.URL(), err)
+		}
 		silence.Reset(maxSilence)
-		data, found := strings.CutPrefix(lines.Text(), "data: ")
-		if !found {
+		if event.Data == "" {
 			continue
 		}
 		var row consensus.Row
-		if err := json.Unmarshal([]byte(data), &row); err != nil { // for example, a "missed" event
-			return fmt.Errorf("unexpected event from the node at %s: %.80s", c.URL(), data)
+		if err := json.Unmarshal([]byte(event.Data), &row); err != nil { // for example, a "missed" event
+			return fmt.Errorf("unexpected event from the node at %s: %.80s", c.URL(), strings.TrimSpace(event.Data))
 		}
 		if err := onPrice(row); err != nil {
 			return fmt.Errorf("price from the node at %s: %w", c.URL(), err)
 		}
 	}
-	return errors.Join(fmt.Errorf("the node at %s closed the stream", c.URL()), lines.Err())
-}
-
-// streamError describes a /v1/stream response that is not a stream, using the node's explanation if it sent
-// one.
-func (c *Client) streamError(resp *http.Response) error {
-	var problem problemError
-	if decode(resp.Body, maxMessage, &problem, json.Unmarshal) != nil || problem.Detail == "" {
-		return fmt.Errorf("open price stream at %s: unexpected response (HTTP %s)", c.URL(), resp.Status)
-	}
-	return fmt.Errorf("open price stream at %s: %.200s (HTTP %s)", c.URL(), problem.Detail, resp.Status)
 }

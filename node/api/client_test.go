@@ -87,9 +87,9 @@ func TestClientErrorsSayWhatToDo(t *testing.T) {
 	closed := "http://" + closedAddress(t)
 	for base, want := range map[string][]string{
 		closed:                   {closed, "connection refused", "start the node"},
-		other.URL:                {other.URL, "not a gossip-price node", "404", "check the URL"},
-		"http://a b":             {"invalid", `"http://a b"`, "http://127.0.0.1:9000"},
-		"ftp://u:hunter2@x.test": {"ftp://u:xxxxx@x.test", `scheme "ftp"`, "check the URL"},
+		other.URL:                {other.URL, "HTTP 404", "check the URL"},
+		"http://u:hunter2@a b":   {"invalid", "http://127.0.0.1:9000"},
+		"ftp://u:hunter2@x.test": {"ftp://x.test", `scheme "ftp"`, "check the URL"},
 		"ftp://x.test":           {"ftp://x.test", `scheme "ftp"`, "check the URL"},
 	} {
 		err := api.NewClient(base).Get(t.Context(), "/v1/checks", nil, nil)
@@ -109,6 +109,7 @@ func TestClientAcceptsListenAddressesAndIgnoresProxy(t *testing.T) {
 	for addr, want := range map[string]string{
 		":9000": "http://localhost:9000", "0.0.0.0:9000": "http://localhost:9000", "[::]:9000": "http://localhost:9000",
 		"127.0.0.1:9000": "http://127.0.0.1:9000", "[::1]:9000": "http://[::1]:9000",
+		"http://u:hunter2@a b":           "an invalid URL",
 		"https://node.example/gp/":       "https://node.example/gp",
 		"https://u:hunter2@node.example": "https://u:xxxxx@node.example",
 	} {

@@ -45,11 +45,11 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) { return t
 
 // SetDial keeps the client's transport, and replaces only how it connects.
 func (c *Client) SetDial(dial func(ctx context.Context, network, addr string) (net.Conn, error)) {
-	own, _ := c.http.Transport.(*http.Transport)
+	own, _ := c.node.HTTP.Transport.(*http.Transport)
 	own.DialContext = dial
 }
 
 // SetTransport replaces the client's transport, so that tests need no network.
 func (c *Client) SetTransport(t func(*http.Request) (*http.Response, error)) {
-	c.http.Transport = transport(t)
+	c.node.HTTP.Transport = transport(t)
 }

@@ -59,8 +59,8 @@ func TestFollowDeliversPricesUntilCallbackStops(t *testing.T) {
 	defer other.Close()
 	for url, want := range map[string]string{
 		server.Addr() + "/v1": `unknown path "/v1/v1/stream"`,
-		notReady.URL:          "the node is starting (HTTP 503 Service Unavailable)",
-		other.URL:             "unexpected response (HTTP 404 Not Found)",
+		notReady.URL:          "HTTP 503: the node is starting",
+		other.URL:             "HTTP 404: Not Found; check the URL",
 		closedAddress(t):      "cannot reach a node",
 	} {
 		if err := api.NewClient(url).Follow(t.Context(), nil, nil); err == nil || !strings.Contains(err.Error(), want) {
@@ -85,7 +85,7 @@ func TestFollowTimesOutOnSilentNode(t *testing.T) {
 					body, node := io.Pipe()
 					context.AfterFunc(r.Context(), func() { _ = node.CloseWithError(r.Context().Err()) })
 					go func() { _, _ = io.WriteString(node, begin) }()
-					return &http.Response{Body: body, Header: http.Header{"Content-Type": {"text/event-stream"}}}, nil
+					return &http.Response{StatusCode: http.StatusOK, Body: body, Header: http.Header{"Content-Type": {"text/event-stream"}}}, nil
 				})
 				began := time.Now()
 				err := client.Follow(t.Context(), func() error { return nil }, nil)

@@ -150,14 +150,6 @@ type problemError struct {
 
 func (p problemError) Error() string { return p.Detail }
 
-// Is lets errors.Is match a 404 received by the Client against ErrNotFound.
-func (p problemError) Is(target error) bool {
-	return target == ErrNotFound && p.Status == http.StatusNotFound
-}
-
-// RateLimited lets a mirror recognize a 429 received by the Client.
-func (p problemError) RateLimited() bool { return p.Status == http.StatusTooManyRequests }
-
 func problemf(status int, format string, args ...any) problemError {
 	return problemError{Title: http.StatusText(status), Status: status, Detail: fmt.Sprintf(format, args...)}
 }

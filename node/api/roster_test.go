@@ -84,7 +84,8 @@ func TestCheckRosterUsesTheNextChangeOfAReleasedNode(t *testing.T) {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprintf(w, `{"roster": {"next_change": {"round_time": %q, "quorum": 3, "members": 4, "leaving": ["0x%s"]}}}`,
+		fmt.Fprintf(w, `{"self": "0x%[2]s",
+			"roster": {"next_change": {"round_time": %[1]q, "quorum": 3, "members": 4, "leaving": ["0x%[2]s"]}}}`,
 			date, strings.Repeat("1", 40))
 	}
 	expectRosterCheck(t, node, replacement, "")

@@ -3,6 +3,7 @@ package api_test
 import (
 	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // clientOf returns a client for a server that sends the same compressed response to every request.
@@ -31,6 +33,40 @@ func clientOf(t *testing.T, status int, media, body string) *api.Client {
 	}))
 	t.Cleanup(server.Close)
 	return api.NewClient(server.URL)
+}
+
+// A gateway's error must not read as an empty result, whatever its format and status.
+func TestClientRejectsWhatIsNotTheNodesResponse(t *testing.T) {
+	t.Parallel()
+	const gateway = `{"message":"try later"}`
+	for _, test := range []struct {
+		status            int
+		media, body, want string
+	}{
+		{http.StatusUnauthorized, "application/json", gateway, "HTTP 401…credentials"},
+		{http.StatusNotFound, "application/json", gateway, "HTTP 404…check the URL"},
+		{http.StatusBadGateway, "application/json", `{"prices":[]}`, "HTTP 502…retry"},
+		{http.StatusServiceUnavailable, "application/json", gateway, "HTTP 503"},
+		{http.StatusServiceUnavailable, "application/problem+json", `{"status":404,"detail":"busy"}`, "HTTP 503…busy"},
+		{http.StatusPartialContent, "application/json", `{"prices":[]}`, "HTTP 206"},
+		{http.StatusOK, "application/json", gateway, "check the URL"},
+		{http.StatusOK, "application/json", "null", "check the URL"},
+		{http.StatusOK, "text/html", "<html>", "check the URL"},
+	} {
+		client := clientOf(t, test.status, test.media, test.body)
+		errs := map[string]error{"Follow": client.Follow(t.Context(), nil, nil)}
+		for _, path := range []string{
+			"/v1/prices", "/v1/prices/latest", "/v1/prices/0x12", "/v1/candles", "/v1/pairs", "/v1/halts", "/v1/roster",
+			"/v1/rounds", "/v1/rounds/60", "/v1/network", "/v1/checks", "/v1/summary", "/healthz", "/readyz",
+		} {
+			errs[path] = client.Get(t.Context(), path, nil, new(struct{}))
+		}
+		for call, err := range errs {
+			if !message.Mentions(fmt.Sprint(err), test.want) || errors.Is(err, api.ErrNotFound) {
+				t.Errorf("%s with %d %s: got %v, want an error with %q that isn't ErrNotFound", call, test.status, test.body, err, test.want)
+			}
+		}
+	}
 }
 
 func TestClientRejectsOversizedResponses(t *testing.T) {
@@ -54,8 +90,8 @@ func TestClientRejectsOversizedResponses(t *testing.T) {
 
 func TestClientRejectsInvalidUTF8(t *testing.T) {
 	t.Parallel()
-	err := clientOf(t, http.StatusOK, "application/json", "{\"source\":\"\xff\"}").Get(t.Context(), "/v1/prices", nil, new(api.Prices))
-	if err == nil || !strings.Contains(err.Error(), "invalid UTF-8") {
+	err := clientOf(t, http.StatusOK, "application/json", "{\"prices\":[\"\xff\"]}").Get(t.Context(), "/v1/prices", nil, new(api.Prices))
+	if err == nil || !strings.Contains(err.Error(), "not a valid JSON object") {
 		t.Errorf("got %v, want an error about the encoding", err)
 	}
 }
@@ -88,13 +124,13 @@ func TestClientAcceptsTheLargestResponsesOfANode(t *testing.T) {
 func TestClientShortensTheServersTextInErrors(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("9", 20_000)
-	for media, body := range map[string]string{
-		"application/problem+json": `{"detail":"` + long + `"}`,
-		"application/json":         `{"junk":` + long + `}`,
+	for status, body := range map[int]string{
+		http.StatusBadRequest: `{"detail":"` + long + `"}`,
+		http.StatusOK:         `{"prices":[],"junk":` + long + `}`,
 	} {
-		err := clientOf(t, http.StatusBadRequest, media, body).Get(t.Context(), "/v1/prices", nil, new(api.Prices))
+		err := clientOf(t, status, "application/json", body).Get(t.Context(), "/v1/prices", nil, new(api.Prices))
 		if err == nil || len(err.Error()) > 2000 {
-			t.Errorf("%s: got %.80v with %d bytes, want an error of at most 2000", media, err, len(fmt.Sprint(err)))
+			t.Errorf("%d: got %.80v with %d bytes, want an error of at most 2000", status, err, len(fmt.Sprint(err)))
 		}
 	}
 }
@@ -128,7 +164,7 @@ func TestClientFollowsRedirectsOnlyWithinTheNode(t *testing.T) {
 		{"http://node.test", "http://node.test:81/moved", 1, "redirects to http://node.test:81;"},
 		{"https://node.test", "https://node.test:8443/moved", 1, "redirects to https://node.test:8443;"},
 		{"https://node.test", "http://node.test:443/moved", 1, "redirects to http://node.test:443;"},
-		{"http://node.test", "/loop", 10, "redirects 10 times"},
+		{"http://node.test", "/loop", 10, "HTTP 302, which redirects to http://node.test;"},
 	} {
 		client, requests := api.NewClient(test.base), 0
 		client.SetTransport(func(r *http.Request) (*http.Response, error) {

@@ -33,13 +33,13 @@ func (c *Client) Latest(ctx context.Context, pair string) (Price, error) {
 	if err := c.verifier.checkUsage(pair); err != nil {
 		return Price{}, err
 	}
-	return c.latest(ctx, pair, c.node.http.Timeout)
+	return c.latest(ctx, pair, c.node.HTTP.Timeout)
 }
 
 // latest is Latest with a time limit, which can only shorten the usual one.
 func (c *Client) latest(ctx context.Context, pair string, timeout time.Duration) (Price, error) {
 	node := c.node
-	node.http.Timeout = min(node.http.Timeout, timeout)
+	node.HTTP.Timeout = min(node.HTTP.Timeout, timeout)
 	response, err := node.getObject(ctx, "prices/latest?pair="+pair, maxMessage)
 	if err != nil {
 		return Price{}, err

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 )
@@ -23,7 +22,8 @@ type Config struct {
 	// prices. To verify rows of any age, use math.MaxInt64.
 	MaxAge time.Duration
 
-	// Quorum is the number of members that must sign, if the roster has no quorum= line. The default is 3.
+	// Quorum is the number of members that must sign, if the roster has no quorum= line. It is required if the
+	// roster ever has more than four members. Otherwise the default is 3.
 	Quorum int
 
 	// ClockSkew is how far a price may be ahead of this machine's clock. The default is 5 seconds.
@@ -37,15 +37,12 @@ type Config struct {
 	// another server.
 	//
 	// If HTTPClient is nil, each request opens a new connection, and HTTPS_PROXY is the fallback for an https node
-	// that can't be reached directly. To reuse connections, set HTTPClient to http.DefaultClient.
+	// that can't be reached directly. To reuse connections, set HTTPClient to
+	// &http.Client{Transport: &http.Transport{}}, which uses no proxy.
 	HTTPClient *http.Client
 }
 
-const (
-	defaultQuorum    = 3
-	defaultClockSkew = 5 * time.Second
-	defaultTimeout   = 10 * time.Second
-)
+const defaultClockSkew = 5 * time.Second
 
 func isBaseURL(u *url.URL) bool {
 	isList := strings.Contains(u.Host, ",") || strings.Contains(u.Path, "://")
@@ -78,17 +75,4 @@ func copyHeader(header http.Header) (http.Header, error) {
 		}
 	}
 	return copied, nil
-}
-
-// minSecret is the length of the shortest word that errors hide. Hiding a value such as "1" would garble addresses.
-const minSecret = 4
-
-// secretsOf returns the words of a header and a password, longest first. Words catch a token without its "Bearer".
-func secretsOf(header http.Header, password string) []string {
-	words := strings.Fields(password)
-	for _, values := range header {
-		words = append(words, strings.Fields(strings.Join(values, " "))...)
-	}
-	slices.SortFunc(words, func(a, b string) int { return len(b) - len(a) })
-	return slices.DeleteFunc(words, func(word string) bool { return len(word) < minSecret })
 }

@@ -3,7 +3,8 @@ package client
 import (
 	"errors"
 	"fmt"
-	"net/http"
+
+	"github.com/gossip-price/gossip-price/node/internal/nodehttp"
 )
 
 // The kinds of error, for errors.Is. They correspond to the codes of the TypeScript and Python clients.
@@ -58,15 +59,7 @@ func malformed(problem error) error {
 	return errorf(ErrMalformed, "%.300w: use an unmodified row from a node's API, or try another node", problem)
 }
 
-// haltAdvice ends the message of an error that a halt explains.
-const haltAdvice = "the node reports a halt, such as a closed market, so wait for it to end"
-
 // isOutage reports whether the request that failed with err could succeed later.
 func isOutage(err error) bool {
-	return errors.Is(err, ErrConnection) || isTemporary(HTTPStatus(err))
-}
-
-func isTemporary(status int) bool {
-	return status >= http.StatusInternalServerError ||
-		status == http.StatusRequestTimeout || status == http.StatusTooManyRequests
+	return errors.Is(err, ErrConnection) || nodehttp.IsTemporary(HTTPStatus(err))
 }

@@ -151,7 +151,7 @@ func (f *follower) latestWithRetry(ctx context.Context, pair string) (Price, err
 // timeout returns the time limit for a request. A node that hangs may delay the report of an expired price only by
 // fetchTurn.
 func (f *follower) timeout() time.Duration {
-	untilExpiry := f.client.node.http.Timeout
+	untilExpiry := f.client.node.HTTP.Timeout
 	for _, w := range f.filter((*watch).hasHadPrice) {
 		untilExpiry = min(untilExpiry, w.deadline.remaining())
 	}

@@ -73,7 +73,7 @@ func (r *rangeReader) read(ctx context.Context) error {
 		return err
 	}
 	if r.isUnknownPair(ctx) {
-		err := errorf(ErrHTTP, "%s has no pair %s: choose one that /v1/pairs lists", r.client.node.url, r.pair)
+		err := errorf(ErrHTTP, "%s has no pair %s: choose one that /v1/pairs lists", r.client.node.URL, r.pair)
 		err.status = http.StatusNotFound
 		return err
 	}

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"io"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/internal/nodehttp"
 )
 
 const (
@@ -102,7 +102,7 @@ func (s *subscription) send(ctx context.Context, m message) {
 func (s *subscription) receive(ctx context.Context) error {
 	connection, hangUp := context.WithCancel(ctx)
 	defer hangUp()
-	silence := time.AfterFunc(s.node.http.Timeout, hangUp)
+	silence := time.AfterFunc(s.node.HTTP.Timeout, hangUp)
 	defer silence.Stop()
 	response, err := s.connect(connection)
 	if errors.Is(err, context.Canceled) { // the node hangs, or ctx is done, which run notices
@@ -112,15 +112,15 @@ func (s *subscription) receive(ctx context.Context) error {
 	}
 	defer func() { _ = response.Body.Close() }()
 
-	events := newEventReader(response.Body)
+	events := nodehttp.NewEventReader(response.Body)
 	for {
 		silence.Reset(idleTimeout)
-		e, err := events.next()
+		e, err := events.Next()
 		silence.Stop() // waiting for a slow caller isn't the node's silence
 		if errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
-			return err
+			return classify(ctx, err)
 		}
 		s.handle(ctx, e)
 	}
@@ -129,77 +129,38 @@ func (s *subscription) receive(ctx context.Context) error {
 // connect requests only the wanted pairs if it can, and otherwise all of them.
 func (s *subscription) connect(ctx context.Context) (*http.Response, error) {
 	node := s.node
-	node.http.Timeout, node.isStream = 0, true
 	if s.lastID != "" {
-		node.header = node.header.Clone()
-		node.header.Set("Last-Event-ID", s.lastID)
+		node.Header = node.Header.Clone()
+		node.Header.Set("Last-Event-ID", s.lastID)
 	}
 	list := strings.Join(s.pairs, ",")
 	if len(s.pairs) == 1 {
-		return node.get(ctx, "stream?pair="+list)
+		return node.openStream(ctx, "?pair="+list)
 	}
 	if len(list) <= maxListLength {
-		response, err := node.get(ctx, "stream?pairs="+list)
+		response, err := node.openStream(ctx, "?pairs="+list)
 		isOlderNode := HTTPStatus(err) == http.StatusBadRequest || HTTPStatus(err) == http.StatusRequestURITooLong
 		if !isOlderNode {
 			return response, err
 		}
 	}
-	return node.get(ctx, "stream")
+	return node.openStream(ctx, "")
 }
 
 var validID = regexp.MustCompile(`^[[:graph:]]{1,128}$`)
 
 // handle passes an event on. It ignores unknown types, which a later release may add.
-func (s *subscription) handle(ctx context.Context, e event) {
+func (s *subscription) handle(ctx context.Context, e nodehttp.Event) {
 	// A connection without an ID doesn't send the prices from before it began.
-	if s.startsAfresh || e.kind == "missed" {
+	if s.startsAfresh || e.Kind == "missed" {
 		s.send(ctx, message{kind: eventsMissed})
 	}
 	s.startsAfresh = false
-	if e.kind == "certificate" || e.kind == "stored" {
+	if e.Kind == "certificate" || e.Kind == "stored" {
 		s.hadRow = true
-		s.send(ctx, message{kind: rowArrived, row: []byte(e.data)})
+		s.send(ctx, message{kind: rowArrived, row: []byte(e.Data)})
 	}
-	if validID.MatchString(e.id) {
-		s.lastID = e.id
+	if validID.MatchString(e.ID) {
+		s.lastID = e.ID
 	}
-}
-
-// event is a Server-Sent Event (HTML standard, section 9.2). A keepalive has only an ID.
-type event struct{ id, kind, data string }
-
-type eventReader struct{ lines *bufio.Scanner }
-
-func newEventReader(body io.Reader) eventReader {
-	lines := bufio.NewScanner(body)
-	lines.Buffer(nil, maxMessage)
-	return eventReader{lines}
-}
-
-// next returns the next complete event, or io.EOF once the connection has closed or broken.
-func (r eventReader) next() (event, error) {
-	var e event
-	size := 0
-	for size <= maxMessage && r.lines.Scan() {
-		line := r.lines.Text()
-		if line == "" {
-			return e, nil
-		}
-		size += len(line)
-		name, value, _ := strings.Cut(line, ":")
-		value = strings.TrimPrefix(value, " ")
-		switch name {
-		case "id":
-			e.id = value
-		case "event":
-			e.kind = value
-		case "data":
-			e.data += value + "\n"
-		}
-	}
-	if size > maxMessage || errors.Is(r.lines.Err(), bufio.ErrTooLong) {
-		return event{}, errorf(ErrMalformed, "an event is longer than %d KiB: check the URL", maxMessage>>10)
-	}
-	return event{}, io.EOF
 }

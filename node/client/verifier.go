@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/nodehttp"
 )
 
 // Verifier checks rows offline, in the same way as a [Client]. It is safe for concurrent use.
@@ -38,7 +39,7 @@ func NewVerifier(config Config) (*Verifier, error) {
 	case config.ClockSkew < 0:
 		return nil, errorf(ErrUsage, "Config.ClockSkew is %s: set it to a positive duration", config.ClockSkew)
 	}
-	members, err := parseRoster(config.Roster, cmp.Or(config.Quorum, defaultQuorum))
+	members, err := parseRoster(config.Roster, config.Quorum)
 	if err != nil {
 		return nil, err
 	}
@@ -56,12 +57,11 @@ func parseRoster(text []byte, quorum int) (*roster.Roster, error) {
 		return nil, errorf(ErrUsage, fix)
 	}
 	members, err := roster.Parse(bytes.NewReader(text), quorum)
-	if err == nil {
-		err = members.Check(time.Now())
-	}
 	switch {
-	case err == nil || errors.Is(err, global.ErrQuorum): // too few members today may still have signed past prices
+	case err == nil:
 		return members, nil
+	case errors.Is(err, roster.ErrNoQuorum):
+		return nil, errorf(ErrUsage, "%w, or in Config.Quorum", err)
 	case !bytes.ContainsAny(text, "\r\n"): // probably a path
 		return nil, errorf(ErrRoster, "invalid roster: %w; %s", err, fix)
 	}
@@ -134,7 +134,7 @@ func (v *Verifier) checkAge(p Price, at time.Time, halted bool) error {
 	}
 	advice := "try another node or raise the maximum age"
 	if halted {
-		advice = haltAdvice
+		advice = nodehttp.HaltAdvice
 	}
 	err := errorf(ErrStale, "the %s price is %s old, and the maximum age is %s: %s",
 		p.Pair, age.Round(time.Millisecond), v.maxAge, advice)

@@ -21,9 +21,9 @@ const (
 	handshakeTimeout = 45 * time.Second
 )
 
-// NewTransport returns the transport for a node, which keeps no idle connections. proxy is the environment's proxy
-// for that node, or nil. Only an https node is reached through it, because the proxy could read a plain request.
-func NewTransport(node, proxy *url.URL) http.RoundTripper {
+// newTransport returns the transport for a node, which keeps no idle connections. Only an https node is reached
+// through a proxy, because the proxy could read a plain request.
+func newTransport(node *url.URL, findProxy func(*http.Request) (*url.URL, error)) http.RoundTripper {
 	through := func(proxy *url.URL) http.RoundTripper {
 		return &http.Transport{
 			Proxy: http.ProxyURL(proxy), DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10,
@@ -31,7 +31,11 @@ func NewTransport(node, proxy *url.URL) http.RoundTripper {
 		}
 	}
 	direct := through(nil)
-	if node.Scheme != "https" || proxy == nil {
+	if node.Scheme != "https" {
+		return direct
+	}
+	proxy, err := findProxy(&http.Request{URL: node})
+	if err != nil || proxy == nil {
 		return direct
 	}
 	return &eitherRoute{routes: [2]http.RoundTripper{direct, through(proxy)}}

@@ -39,6 +39,21 @@ func startProxy(t *testing.T, target string, tunnels *atomic.Int32) string {
 	return proxy.URL
 }
 
+func TestOnlyAnHTTPSNodeMayUseAProxy(t *testing.T) {
+	t.Parallel()
+	proxy := &url.URL{Scheme: "http", Host: "proxy.invalid"}
+	for _, test := range []struct {
+		scheme     string
+		proxy      *url.URL
+		wantDirect bool
+	}{{"https", proxy, false}, {"https", nil, true}, {"http", proxy, true}} {
+		transport := newTransport(&url.URL{Scheme: test.scheme, Host: "node.invalid"}, http.ProxyURL(test.proxy))
+		if _, isDirect := transport.(*http.Transport); isDirect != test.wantDirect {
+			t.Errorf("%s with the proxy %v: only the direct route: %t, want %t", test.scheme, test.proxy, isDirect, test.wantDirect)
+		}
+	}
+}
+
 func TestTransportUsesProxyOnlyWithoutDirectRoute(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
@@ -65,7 +80,7 @@ func TestTransportUsesProxyOnlyWithoutDirectRoute(t *testing.T) {
 		var dials, tunnels atomic.Int32
 		proxy, _ := url.Parse(startProxy(t, test.target, &tunnels))
 		name := &url.URL{Scheme: "https", Host: "example.com"} // as in the test server's certificate
-		either, _ := NewTransport(name, proxy).(*eitherRoute)
+		either, _ := newTransport(name, http.ProxyURL(proxy)).(*eitherRoute)
 		direct, _ := either.routes[0].(*http.Transport)
 		proxied, _ := either.routes[1].(*http.Transport)
 		direct.TLSClientConfig, proxied.TLSClientConfig = trusting.TLSClientConfig, trusting.TLSClientConfig
