@@ -114,7 +114,7 @@ func TestPricesFiltersByPairTimeAndLimit(t *testing.T) {
 		"prices", "--network", "acme", "--database", url, "--at", "2026-11-26")
 }
 
-// A page with only unreadable rows must not end the listing.
+// A page with only unreadable rows must not end the listing, and a script must learn that rows are missing.
 func TestPricesPagesPastUnreadableRows(t *testing.T) {
 	t.Parallel()
 	rows, _ := signedRows(t, "acme", 1)
@@ -122,7 +122,7 @@ func TestPricesPagesPastUnreadableRows(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		if r.FormValue("cursor") == "" {
-			fmt.Fprint(w, `{"prices":[],"junk":7,"next":"next"}`)
+			fmt.Fprint(w, `{"prices":[],"junk":7,"next":"next","rounds":[]}`)
 			return
 		}
 		fmt.Fprint(w, lastPage)
@@ -130,8 +130,8 @@ func TestPricesPagesPastUnreadableRows(t *testing.T) {
 	defer node.Close()
 	for _, flag := range []string{"--all", "--limit=1", "--at=2026-11-27T18:30:00Z"} {
 		code, out, stderr := gp(t, "", "prices", "--json", "--url", node.URL, flag)
-		if code != 0 || strings.Count(out, "\n") != 1 || !strings.HasPrefix(stderr, "skipped 7 unreadable rows") {
-			t.Errorf("%s: got exit code %d and stderr %q, want 0, one row and a note on 7 skipped rows:\n%s",
+		if code != exitFailure || strings.Count(out, "\n") != 1 || !strings.Contains(stderr, "skipped 7 unreadable rows") {
+			t.Errorf("%s: got exit code %d and stderr %q, want 1, one row and an error about 7 skipped rows:\n%s",
 				flag, code, stderr, out)
 		}
 	}

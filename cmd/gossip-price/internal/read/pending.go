@@ -50,7 +50,7 @@ func pendingRound(ctx context.Context, node nodeAPI, pair price.Pair, at time.Ti
 	return rows, nil
 }
 
-// pairsThatMayBePending returns the node's pairs, unless it has stored all its prices up to at. It uses only routes
+// pairsThatMayBePending returns the node's pairs, unless it has stored all its prices up to at. It prefers routes
 // that work without the database. A mirror has no rounds, and no pending prices.
 func pairsThatMayBePending(ctx context.Context, node nodeAPI, at time.Time) (pairs []price.Pair, err error) {
 	var network members.Network
@@ -62,7 +62,7 @@ func pairsThatMayBePending(ctx context.Context, node nodeAPI, at time.Time) (pai
 	}
 	var recent api.Rounds
 	if err := node.Get(ctx, "/v1/rounds", url.Values{"limit": {"1"}}, &recent); err != nil {
-		return nil, err
+		return listPairs(ctx, node) // a proxy may serve only prices
 	}
 	for _, round := range recent.Rounds {
 		for _, result := range round.Prices {
@@ -70,4 +70,13 @@ func pairsThatMayBePending(ctx context.Context, node nodeAPI, at time.Time) (pai
 		}
 	}
 	return pairs, nil
+}
+
+func listPairs(ctx context.Context, node nodeAPI) (pairs []price.Pair, err error) {
+	var response api.Pairs
+	err = node.Get(ctx, "/v1/pairs", nil, &response)
+	for _, listed := range response.Pairs {
+		pairs = append(pairs, listed.Pair)
+	}
+	return pairs, err
 }

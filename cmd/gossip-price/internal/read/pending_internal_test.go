@@ -3,8 +3,10 @@ package read
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"strings"
 	"testing"
 
@@ -24,9 +26,17 @@ func TestPricesAtIncludesPendingPrices(t *testing.T) {
 	stored.CreatedTime = stored.RoundTime
 	pending := network.Certify(t, round, 2).Row("acme", "ETH-USD")
 	latest := map[string]consensus.Row{"BTC-USD": stored, "ETH-USD": pending}
+	// The first element of a URL's path names a route that the proxy fails to serve.
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		switch r.URL.Path {
+		broken, route, _ := strings.Cut(r.URL.Path[1:], "/")
+		if path.Base(route) == broken {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		switch "/" + route {
+		case "/v1/pairs":
+			fmt.Fprint(w, `{"pairs": [{"pair": "BTC-USD"}, {"pair": "ETH-USD"}]}`)
 		case "/v1/prices/latest":
 			_ = json.NewEncoder(w).Encode(map[string]any{"proof": latest[r.FormValue("pair")]})
 		case "/v1/prices":
@@ -38,13 +48,22 @@ func TestPricesAtIncludesPendingPrices(t *testing.T) {
 		}
 	}))
 	defer node.Close()
-	for flags, want := range map[string]consensus.Row{"": pending, "--pair ETH-USD": pending, "--pair BTC-USD": stored} {
-		var out, notes strings.Builder
-		command := PricesCommand(&cli.Env{Stdout: &out, Stderr: &notes})
-		command.SetArgs(strings.Fields(fmt.Sprint("--json --at ", round+1, " --url ", node.URL, " ", flags)))
+	run := func(args string) (string, error) {
+		var out strings.Builder
+		command := PricesCommand(&cli.Env{Stdout: &out, Stderr: io.Discard})
+		command.SilenceUsage, command.SilenceErrors = true, true
+		command.SetArgs(strings.Fields(fmt.Sprint("--json --at ", round+1, " --url ", node.URL, args)))
 		err := command.ExecuteContext(t.Context())
-		if err != nil || strings.Count(out.String(), "\n") != 1 || !strings.Contains(out.String(), want.ID.String()) {
-			t.Errorf("prices --at %s printed %s%s (error: %v), want only %s", flags, &out, &notes, err, want.ID)
+		return out.String(), err
+	}
+	for args, want := range map[string]consensus.Row{
+		"/none": pending, "/rounds": pending, "/pairs": pending, "/none --pair ETH-USD": pending, "/none --pair BTC-USD": stored,
+	} {
+		if out, err := run(args); err != nil || strings.Count(out, "\n") != 1 || !strings.Contains(out, want.ID.String()) {
+			t.Errorf("%s: printed %s (error: %v), want only %s", args, out, err, want.ID)
 		}
+	}
+	if out, err := run("/latest"); out != "" || !strings.Contains(fmt.Sprint(err), "HTTP 502") {
+		t.Errorf("without pending prices: printed %s (error: %v), want only an error that names the status", out, err)
 	}
 }

@@ -149,8 +149,8 @@ func (l *listing) run(ctx context.Context, prices store.Lister) error {
 func (l *listing) writeRound(ctx context.Context, prices store.Lister) error {
 	if node, isNode := prices.(nodeAPI); isNode {
 		pending, err := pendingRound(ctx, node, l.query.Pair, *l.at)
-		if err != nil { // a proxy may serve only the stored prices
-			fmt.Fprintf(l.notes, "warning: cannot check for pending prices, so this result may change: %v\n", err)
+		if err != nil { // the stored price may be from an earlier round
+			return fmt.Errorf("check for pending prices: %w", err)
 		}
 		if len(pending) > 0 {
 			fmt.Fprintln(l.notes, "this round is signed, but not confirmed to be in the database")
@@ -180,14 +180,13 @@ func (l *listing) writeStored(ctx context.Context, prices store.Lister) error {
 	if err != nil {
 		return err
 	}
-	l.noteUnreadable(read.unreadable)
 	if read.rows == 0 {
 		fmt.Fprintln(l.notes, explainEmpty(l.query.Since, l.query.Until))
 	}
 	if read.hasMore {
 		fmt.Fprintf(l.notes, "showing the newest %d; use --limit or --all to see more\n", read.rows)
 	}
-	return nil
+	return read.incomplete()
 }
 
 // selectRound narrows the query to the last round that started at or before l.at.
@@ -204,19 +203,15 @@ func (l *listing) selectRound(ctx context.Context, prices store.Lister) error {
 	return nil
 }
 
-func (l *listing) noteUnreadable(unreadable int) {
-	if unreadable > 0 {
-		fmt.Fprintf(l.notes, "skipped %s\n", global.Plural(unreadable, "unreadable row"))
-	}
-}
-
 // followRows writes the most recent rows, oldest first, and then streams new rows until ctx is canceled.
 func (l *listing) followRows(ctx context.Context, prices store.Lister) error {
 	shown, read, err := collectPages(ctx, prices, l.query, l.limit)
 	if err != nil {
 		return err
 	}
-	l.noteUnreadable(read.unreadable)
+	if err := read.incomplete(); err != nil {
+		fmt.Fprintln(l.notes, err)
+	}
 	if read.hasMore {
 		fmt.Fprintf(l.notes, "starting with the newest %d; use --limit to see earlier prices\n", read.rows)
 	}
@@ -248,6 +243,15 @@ type pagesRead struct {
 	rows       int
 	unreadable int
 	hasMore    bool // more rows exist beyond the limit
+}
+
+// incomplete returns an error if rows were left out, so that a script can't take the others for a whole export.
+func (r pagesRead) incomplete() error {
+	if r.unreadable == 0 {
+		return nil
+	}
+	return fmt.Errorf("skipped %s, so the list may be incomplete: repair or delete them in the database, or read another node",
+		global.Plural(r.unreadable, "unreadable row"))
 }
 
 // readPages calls handle with each page of results, newest first, up to a total of limit rows. It fetches the next
