@@ -34,6 +34,7 @@ from gossip_price import Client, GossipPriceError, StalePair, Verifier
 ROOT = Path(__file__).resolve().parents[2]
 VECTORS = json.loads((ROOT / "consensus/testdata/vectors.json").read_text())
 SHARED = json.loads((ROOT / "node/client/testdata/cases.json").read_text(encoding="utf-8"))
+CASES = {case["name"]: case for case in SHARED["cases"]}
 EXCHANGES = {exchange["name"]: exchange for exchange in SHARED["exchanges"]}
 NETWORK, ROSTER, ROUNDS = SHARED["network"], SHARED["roster"], SHARED["rounds"]
 HALT, NO_HALT = r"^(?!.*(another node|check the)).*reports a halt", r"^(?!.*halt).*another node"
@@ -73,6 +74,18 @@ class VerifierTest(OfflineTest):
         price = Verifier(NETWORK, ROSTER).verify(row, row["pair"], max_age=60)
         fields = json.loads(json.dumps(asdict(price), default=str))
         self.assertEqual((fields["price"], fields["price_e18"]), ("3280.000000000000000001", 3280_000000000000000001))
+
+    def test_to_json_writes_plain_decimals_as_strings(self) -> None:
+        price = Verifier(NETWORK, ROSTER).verify(CASES["row: smallest price"]["row"], "ETH-USD", max_age=60)
+        self.assertEqual(json.loads(price.to_json()), {
+            "id": price.id, "network": NETWORK, "pair": "ETH-USD", "price": "0.000000000000000001", "price_e18": "1",
+            "round_time": "2027-01-15T08:00:00+00:00", "observed_time": "2027-01-15T08:00:00+00:00",
+        })
+
+    def test_a_large_roster_needs_a_quorum(self) -> None:
+        roster = CASES["roster: seven members without a quorum"]["roster"]
+        self.assertRegex(str(self.assertFails("usage", Verifier, NETWORK, roster)), "7 members.*quorum=5.*option to 5")
+        self.assertEqual(Verifier(NETWORK, roster, quorum=3).verify(ROUNDS[0], "ETH-USD", max_age=60).price, Decimal("0.5"))
 
     def test_signatures_are_recovered_once_per_certificate(self):
         gossip_price._recover.cache_clear()
@@ -482,6 +495,7 @@ class ProxyTest(OfflineTest):
 
     PROXY, TOKEN = "http://app:hunter%402@proxy.test:3128", "Basic YXBwOmh1bnRlckAy"
     PATH = "/v1/prices/latest?pair=ETH-USD"
+    KEY = {"Authorization": "key"}
 
     @classmethod
     def setUpClass(cls):
@@ -504,7 +518,7 @@ class ProxyTest(OfflineTest):
             raise socket.gaierror("unknown name")
         return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (address, port)) for address in addresses]
 
-    def fetch(self, url, response=None, timeout=10, then=lambda client: None, **variables):
+    def fetch(self, url, response=None, timeout=10, then=lambda client: None, headers=None, **variables):
         """Fetch a price, pass the client to then, and return the hosts that it connected to."""
         requests = self.requests = []
         hosts, tls = [], self.tls
@@ -536,14 +550,14 @@ class ProxyTest(OfflineTest):
         self.addCleanup(server.shutdown)
         with mock.patch.dict(os.environ, variables, clear=True, SSL_CERT_FILE=self.certificate):
             with mock.patch("socket.create_connection", connect):
-                client = Client(url, Verifier(NETWORK, ROSTER), timeout=timeout, headers={"Authorization": "key"})
+                client = Client(url, Verifier(NETWORK, ROSTER), timeout=timeout, headers=headers)
                 client.latest("ETH-USD", max_age=60)
                 then(client)
         return hosts
 
     def test_http_goes_through_the_proxy(self):
         self.assertEqual(self.fetch("http://node.test:9000", http_proxy=self.PROXY), ["proxy.test"])
-        self.assertEqual(self.requests, [("http://node.test:9000" + self.PATH, self.TOKEN, "key")])
+        self.assertEqual(self.requests, [("http://node.test:9000" + self.PATH, self.TOKEN, None)])
         self.dns["node.test"] = ["11.0.0.1"]
         for url in "http://node.test", "http://11.0.0.1":
             self.assertEqual(self.fetch(url, HTTP_PROXY="proxy.test:3128", no_proxy="11.1.0.0/16"), ["proxy.test"])
@@ -553,24 +567,24 @@ class ProxyTest(OfflineTest):
             with self.subTest(addresses):
                 self.dns["node.test"] = addresses
                 self.assertNotIn("proxy.test", self.fetch("http://node.test:9000", http_proxy=self.PROXY))
-                self.assertEqual(self.requests, [(self.PATH, None, "key")])
+                self.assertEqual(self.requests, [(self.PATH, None, None)])
         self.assertNotIn("proxy.test", self.fetch("http://10.0.0.1", http_proxy=self.PROXY))
         self.assertEqual(self.fetch("https://node.test", https_proxy=self.PROXY), ["proxy.test"])
 
     def test_a_private_node_that_only_the_proxy_can_reach_goes_through_it(self) -> None:
         self.unreachable.add("10.0.0.1")
         self.fetch("http://10.0.0.1", http_proxy=self.PROXY)
-        self.assertEqual(self.requests[1:], [("http://10.0.0.1" + self.PATH, self.TOKEN, "key")])
-        self.assertFails("http", self.fetch, "http://10.0.0.1", reply(status=401), http_proxy=self.PROXY)
-        self.assertEqual([key for _, _, key in self.requests], [None, "key"])
+        self.assertEqual(self.requests, [("http://10.0.0.1" + self.PATH, self.TOKEN, None)])
 
-    def test_the_proxy_gets_no_credentials_while_a_private_node_is_down(self) -> None:
-        self.unreachable.add("10.0.0.1")
-        for response in reply(status=503), reply(status=403), ("HTTP/1.0 200 OK\r\nServer: ", "x"):
-            with self.subTest(response):
-                error = self.assertFails("connection", self.fetch, "http://10.0.0.1", response, 1, http_proxy=self.PROXY)
-                self.assertRegex(str(error), "^(?!.*proxy).*Refused")
-                self.assertNotIn("key", [key for _, _, key in self.requests])
+    def test_the_proxy_never_gets_the_headers_of_a_plain_request(self) -> None:
+        for host in "node.test", "11.0.0.1", "10.0.0.1":
+            with self.subTest(host):
+                self.assertEqual(self.fetch(f"http://{host}", headers=self.KEY, http_proxy=self.PROXY), [host])
+                self.assertEqual(self.requests, [(self.PATH, None, "key")])
+                self.unreachable.add(host)
+                error = self.assertFails("connection", self.fetch, f"http://{host}", headers=self.KEY, http_proxy=self.PROXY)
+                self.assertRegex(str(error), "Refused.*use an https:// URL")
+                self.assertEqual(self.requests, [])
 
     def test_a_private_node_stays_direct_when_its_name_disappears(self) -> None:
         def stop_container(client: Client) -> None:
@@ -596,7 +610,7 @@ class ProxyTest(OfflineTest):
         self.assertEqual((hosts, lookups), (["proxy.test", "proxy.test"], ["node.test"]))
 
     def test_https_is_tunneled_and_each_server_sees_only_its_own_credentials(self):
-        self.assertEqual(self.fetch("https://node.test", HTTPS_PROXY=self.PROXY), ["proxy.test"])
+        self.assertEqual(self.fetch("https://node.test", headers=self.KEY, HTTPS_PROXY=self.PROXY), ["proxy.test"])
         self.assertEqual(self.requests, [("node.test:443", self.TOKEN, None), (self.PATH, None, "key")])
         error = self.assertFails("connection", self.fetch, "https://other.test", HTTPS_PROXY=self.PROXY)
         self.assertIn("CERTIFICATE", str(error))
@@ -604,7 +618,7 @@ class ProxyTest(OfflineTest):
     def test_local_and_exempt_nodes_are_reached_directly(self):
         for host in "127.0.0.2", "localhost", "[::1]", "0.0.0.0", "a.corp.test", "11.1.2.3", "[fd00::1]":
             hosts = self.fetch(f"http://{host}:9000", http_proxy=self.PROXY, NO_PROXY=".corp.test, 11.0.0.0/8,fd00::1")
-            self.assertEqual((hosts, self.requests), ([host.strip("[]")], [(self.PATH, None, "key")]))
+            self.assertEqual((hosts, self.requests), ([host.strip("[]")], [(self.PATH, None, None)]))
         self.assertEqual(self.fetch("http://node.test", https_proxy=self.PROXY), ["node.test"])
         self.assertEqual(self.fetch("http://node.test", http_proxy=self.PROXY, no_proxy="*"), ["node.test"])
 

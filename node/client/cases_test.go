@@ -42,10 +42,9 @@ func sharedConfig() client.Config {
 func TestSharedRowsAndRosters(t *testing.T) {
 	t.Parallel()
 	// This client reads a roster with the nodes' own parser. The others know only the standard format.
-	validForNodes := []string{"roster: until twice", "roster: date without a time"}
 	atTime(t, shared.Now, func(t *testing.T) {
 		for _, c := range shared.Cases {
-			if slices.Contains(validForNodes, c.Name) {
+			if c.Name == "roster: date without a time" {
 				c.Want = "ok"
 			}
 			config := sharedConfig()

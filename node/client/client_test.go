@@ -53,6 +53,7 @@ func TestNewRejectsMissingAndInvalidSettings(t *testing.T) {
 		{func(c *client.Config) { c.Network = "" }, "usage", "Config.Network"},
 		{func(c *client.Config) { c.Roster = nil }, "usage", "Config.Roster"},
 		{func(c *client.Config) { c.Roster = []byte("roster.txt") }, "roster", "os.ReadFile"},
+		{func(c *client.Config) { c.Roster = fmt.Appendf(c.Roster, "0x%040d 0x%040d 0x%040d", 1, 2, 3) }, "usage", "7 members…5…Config.Quorum"},
 		{func(c *client.Config) { c.MaxAge = 0 }, "usage", "Config.MaxAge"},
 		{func(c *client.Config) { c.MaxAge = 60_000 }, "usage", "60µs…time.Minute"},
 		{func(c *client.Config) { c.Quorum = -1 }, "usage", "Config.Quorum"},
@@ -198,6 +199,9 @@ func TestPriceHasOnlySignedFields(t *testing.T) {
 		p, err := verifier.Verify(shared.Rounds[3], "ETH-USD")
 		if got, want := fmt.Sprint(p, p.E18()), "ETH-USD 3.5 at 2027-01-15T08:00:03Z 3500000000000000000"; got != want {
 			t.Fatalf("got %s (%v), want %s", got, err, want)
+		}
+		if text, err := json.Marshal(p); !strings.Contains(string(text), `"price":"3.5"`) {
+			t.Errorf("json.Marshal returned %s (%v), want the exact price as a string", text, err)
 		}
 		var fields map[string]any
 		_ = json.Unmarshal(p.Row(), &fields)

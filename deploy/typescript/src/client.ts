@@ -110,7 +110,7 @@ export class Client {
     const proven = await fetchTogether(list, (pair) => this.#latest(pair, options))
     for (const { price } of proven) checkAge(price, options.maxAgeMs) // the first ones have aged since
     const reports = buildReports(proven)
-    if (this.#checker.serializable) reports.flatMap((report) => [report, ...report.prices]).forEach(withToJSON)
+    reports.flatMap((report) => [report, ...report.prices]).forEach(withToJSON)
     return reports
   }
 

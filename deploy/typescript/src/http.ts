@@ -58,7 +58,7 @@ export async function* get(node: Endpoint, path: string, timeout: () => number, 
     if (response.type === 'opaqueredirect' || [301, 302, 303, 307, 308].includes(response.status)) {
       fail('connection', `${url.href} redirects, and the client doesn't follow redirects: use the final URL`)
     }
-    if (!response.ok) {
+    if (response.status !== 200) {
       const body = await readAll(chunks(response), MAX_LENGTH).then(parseJSON).catch(() => undefined)
       signal?.throwIfAborted()
       throw statusError(node, url, response, isObject(body) ? body : {})

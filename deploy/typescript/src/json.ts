@@ -1,9 +1,6 @@
 /**
  * Lets JSON.stringify write an object's bigint fields, as decimal strings. The method isn't enumerable or part of the
  * type, so the object still equals its copies, and a literal can stand in for it.
- *
- * This must stay opt-in. JSON.stringify calls toJSON before a replacer, and toJSON can't tell whether there is one. A
- * program whose replacer tags bigints, in order to restore them later, would get strings back.
  */
 export function withToJSON<T extends object>(value: T): T {
   return Object.defineProperty(value, 'toJSON', { value: toJSON, writable: true, configurable: true })

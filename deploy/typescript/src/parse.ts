@@ -46,9 +46,19 @@ export function parseJSON(text: string, maxLength = MAX_LENGTH): unknown {
 /** Returns the members (in lowercase) and the quorum of the round that starts at a time in Unix milliseconds. */
 export type Roster = (round: number) => { members: Set<string>; quorum: number }
 
+interface Member {
+  address: string
+  from: number
+  until: number
+  line: number
+}
+
+/** Matches a date in any format that nodes accept, each of which has a digit. */
+const DATE_IN_COMMENT = /#.*\b(from|until)\W*=.*\d/i
+
 /** Parses the standard roster format. It rejects unknown words, because one could be meant to revoke a key. */
-export function parseRoster(text: string, defaultQuorum: number): Roster {
-  const members: { address: string; from: number; until: number }[] = []
+export function parseRoster(text: string, statedQuorum: number | undefined): Roster {
+  const members: Member[] = []
   const quorums = new Map<number, number>() // by start time
   const hint = text.includes('\n') ? '' : " (pass the file's contents, not its path)"
   for (const [index, line] of text.replace(/^\uFEFF/, '').split(/\r\n?|\n/).entries()) {
@@ -57,7 +67,7 @@ export function parseRoster(text: string, defaultQuorum: number): Roster {
     if (/[\v\f\x85\u2028\u2029]/.test(line)) reject('replace the unusual line break with LF')
     const words: string[] = line.split('#', 1)[0]?.match(/[^ \t,]+/g) ?? []
     if (words.length === 0) continue
-    if (/#.*\b(from|until)=\d/i.test(line)) reject('a date in a comment has no effect: move it before the #')
+    if (DATE_IN_COMMENT.test(line)) reject('a date in a comment has no effect: move it before the #')
 
     const dates: Partial<Record<string, number>> = {}
     while (matches(words.at(-1), /^(from|until)=/)) {
@@ -78,14 +88,34 @@ export function parseRoster(text: string, defaultQuorum: number): Roster {
     }
     for (const word of words) {
       const address = parseAddress(word) ?? reject('write quorum=N or an address with a valid checksum, and names after a #')
-      members.push({ address, from, until })
+      members.push({ address, from, until, line: index + 1 })
     }
   }
   if (members.length === 0) fail('roster', "the roster has no addresses: pass the contents of the network's roster.txt")
   if (quorums.size > 0 && !quorums.has(0)) fail('roster', 'every quorum in the roster has a date: add a line such as quorum=3')
+  checkOverlaps(members)
+  const membersAt = (round: number): Set<string> =>
+    new Set(members.filter((m) => m.from <= round && round < m.until).map((m) => m.address))
+  const starts = new Set(members.map(({ from }) => from))
+  const firstQuorum = quorums.get(0) ?? statedQuorum ?? defaultQuorum([...starts].map((start) => membersAt(start).size))
   const newestFirst = [...quorums].sort(([a], [b]) => b - a)
-  return (round) => ({
-    members: new Set(members.filter((m) => m.from <= round && round < m.until).map((m) => m.address)),
-    quorum: newestFirst.find(([from]) => from <= round)?.[1] ?? defaultQuorum,
-  })
+  return (round) => ({ members: membersAt(round), quorum: newestFirst.find(([from]) => from <= round)?.[1] ?? firstQuorum })
+}
+
+/** Rejects a date inside another line for the same address. Otherwise adding a line to revoke a key would leave it trusted. */
+function checkOverlaps(members: Member[]): void {
+  for (const { address, from, until, line } of members) {
+    const other = members.find((m) => m.address === address && [from, until].some((date) => m.from < date && date < m.until))
+    if (other && from < until) {
+      fail('roster', `roster line ${line}: a date has no effect, because line ${other.line} has the same address: keep one of the lines`)
+    }
+  }
+}
+
+/** Returns the quorum for a roster whose periods have these sizes. Above four members, two groups of 3 could disagree. */
+function defaultQuorum(sizes: number[]): number {
+  const largest = sizes.reduce((a, b) => Math.max(a, b))
+  if (largest <= 4) return 3
+  const safe = Math.floor(2 * Math.min(largest, MAX_SIGNERS) / 3) + 1
+  fail('usage', `the roster has ${largest} members but no quorum: add the line quorum=${safe}, or set the option quorum: ${safe}`)
 }

@@ -9,11 +9,11 @@ export interface VerifierOptions {
   network: string
   /** The contents of roster.txt. Get it from the operators, never from the node that you are checking. */
   roster: string
-  /** The quorum if the roster has no `quorum=` line. Default: 3. */
+  /** The quorum if the roster has no `quorum=` line. It is required with more than four members, and otherwise 3. */
   quorum?: number
   /** How far a price may be ahead of this machine's clock. Default: 5,000. */
   clockSkewMs?: number
-  /** Lets `JSON.stringify` write prices and reports, with their bigints as decimal strings. Default: false. */
+  /** @deprecated This has no effect, because `JSON.stringify` can write every price and report. */
   serializable?: boolean
 }
 
@@ -29,7 +29,7 @@ export interface VerifiedPrice {
   readonly pair: string
   /** The exact price as a decimal string, such as `'3280.25'`. */
   readonly price: string
-  /** The exact price multiplied by 10^18. `JSON.stringify` throws on it, unless you set `serializable`. */
+  /** The exact price multiplied by 10^18. `JSON.stringify` writes it as a string. */
   readonly priceE18: bigint
   readonly roundTime: Date
   readonly observedTime: Date
@@ -80,17 +80,17 @@ export class RowChecker {
   readonly #network: string
   readonly #roster: Roster
   readonly clockSkewMs: number
-  readonly serializable: boolean
 
-  constructor({ network, roster, quorum = 3, clockSkewMs = 5_000, serializable = false }: VerifierOptions) {
+  constructor({ network, roster, quorum, clockSkewMs = 5_000 }: VerifierOptions) {
     if (!matches(network, /^[!-~]+$/)) fail('usage', "set network to the network's name, such as 'devnet'")
     if (typeof roster !== 'string') fail('usage', 'set roster to the contents of roster.txt, as a string')
-    if (!Number.isInteger(quorum) || quorum < 1 || quorum > MAX_SIGNERS) fail('usage', `set quorum to 1 to ${MAX_SIGNERS}`)
+    if (quorum !== undefined && !(Number.isInteger(quorum) && quorum >= 1 && quorum <= MAX_SIGNERS)) {
+      fail('usage', `set quorum to 1 to ${MAX_SIGNERS}`)
+    }
     if (!Number.isFinite(clockSkewMs) || clockSkewMs < 0) fail('usage', 'set clockSkewMs to 0 or more')
     this.#network = network
     this.#roster = parseRoster(roster, quorum)
     this.clockSkewMs = clockSkewMs
-    this.serializable = serializable
   }
 
   check(input: unknown, pair: string, maxAgeMs: number): ProvenPrice {
@@ -127,8 +127,7 @@ export class RowChecker {
     const ahead = Math.max(round, observedAt) - Date.now()
     if (ahead > this.clockSkewMs) fail('future', `the price is dated ${ahead} ms in the future: check this machine's clock`)
     const [roundTime, observedTime] = [new Date(round), new Date(observedAt)]
-    const verified = { id: digest, network: this.#network, pair, price, priceE18, roundTime, observedTime }
-    if (this.serializable) withToJSON(verified)
+    const verified = withToJSON({ id: digest, network: this.#network, pair, price, priceE18, roundTime, observedTime })
     checkAge(verified, maxAgeMs)
     return { price: verified, proposer, proof, root, signatures }
   }

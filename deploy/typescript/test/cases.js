@@ -131,6 +131,7 @@ const rows = {
 
 const [a, b, c] = row.sign_data.map(({ signer }) => signer)
 const others = `${b}\n${c}\n`
+const outsiders = (count, dates = '') => wallets.slice(10, 10 + count).map(({ address }) => `${address} ${dates}\n`).join('')
 const [start, later] = ['2027-01-15T08:00:00Z', '2027-01-15T08:00:01Z']
 const rosters = {
   ok: {
@@ -140,9 +141,21 @@ const rosters = {
     'joins at the round': `${a} from=${start}\n${others}`,
     'leaves after the round': `${a}\tuntil=${later} from=2027-01-15T09:00:00+01:00 # node1\n${others}`,
     'leaves within the second': `${a} until=2027-01-15T08:00:00.5Z\n${others}`,
+    'adjacent lines': `${a} until=${start}\n${a} from=${start}\n${others}`,
+    'canceled membership': `${a} from=${later} until=${start}\n${a}\n${others}`,
     'rejoins': `${a} until=2026-01-01T00:00:00Z\n${a} from=${start}\n${others}`,
     'quorum rises later': `quorum=4 from=${later}\nquorum=3\n${roster}`,
     'lower quorum': `quorum=2\n${others}`,
+    'seven members with a quorum': `quorum=3\n${roster}${outsiders(3)}`,
+    'four members on five lines': `${roster}${a}\n`,
+    'five members, but four at a time': `${a}\n${others}${outsiders(1, `until=${later}`)}${wallets[20].address} from=${later}\n`,
+    'comment without a date': `${a} # a member until further notice, from=Berlin\n${others}`,
+  },
+  usage: {
+    'five members without a quorum': `${roster}${outsiders(1)}`,
+    'seven members without a quorum': `${roster}${outsiders(3)}`,
+    'five members in the past': `${roster}${outsiders(1, 'until=2026-01-01T00:00:00Z')}`,
+    'five members in the future': `${roster}${outsiders(1, `from=${later}`)}`,
   },
   quorum: {
     'joins after the round': `${a} from=${later}\n${others}`,
@@ -160,7 +173,15 @@ const rosters = {
     'unknown option': `${a} expires=${start}\n${others}`,
     'impossible date': `${a} from=2026-02-30T00:00:00Z\n${others}`,
     'date in a comment': `${a} # until=${later}\n${others}`,
+    'date after a name': `${a} # node1,UNTIL = "${later}"\n${others}`,
+    'day in a comment': `${a} # until=Dec 24 2026\n${others}`,
+    'date in the comment of a list': `${a} ${b} ${c} # from=${later}\n`,
     'until twice': `${a} until=${later} until=${later}\n${others}`,
+    'until on a second line': `${a} until=${start}\n${a}\n${others}`,
+    'from on a second line': `${a} from=${later}\n${a} from=${start}\n${others}`,
+    'date in the comment of a quorum': `quorum=3 # from=${later}\n${roster}`,
+    'from twice': `${a} from=${later} from=${start}\n${others}`,
+    'from twice on a quorum': `quorum=3\nquorum=4 from=${start} from=${later}\n${roster}`,
     'date without a time': `${a} from=2027-01-01\n${others}`,
     'one date for two addresses': `${a} ${b} from=${start}\n${c}\n`,
     'hidden line': `# old\u2028quorum=4\n${roster}`,

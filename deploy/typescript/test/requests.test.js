@@ -87,21 +87,14 @@ async function everyResult(t, settings) {
   return [...prices, report, report.prices[0]]
 }
 
-test('serializable prices and reports write their bigints as exact strings', limit, async (t) => {
+test('prices and reports write their bigints as exact strings', limit, async (t) => {
   const replacer = (_, value) => (typeof value === 'bigint' ? String(value) : value)
-  for (const result of await everyResult(t, { serializable: true })) {
+  for (const result of [...await everyResult(t), ...await everyResult(t, { serializable: true })]) {
     const plain = structuredClone(result)
     assert.match(JSON.stringify(result), /"3280000000000000000001"/)
     assert.equal(JSON.stringify(result), JSON.stringify(plain, replacer))
     assert.equal(JSON.stringify(result, replacer), JSON.stringify(plain, replacer))
     assert.deepEqual([result, { ...result }], [plain, plain])
-  }
-})
-
-test("by default, a program's replacer receives bigints", limit, async (t) => {
-  const tag = (_, value) => (typeof value === 'bigint' ? `${value}n` : value)
-  for (const result of await everyResult(t)) {
-    assert.match(JSON.stringify(result, tag), /"3280000000000000000001n"/)
   }
 })
 

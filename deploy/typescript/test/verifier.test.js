@@ -38,6 +38,12 @@ test('the quorum option applies only without a quorum line', () => {
   verify(`quorum=3\n${roster}`)
 })
 
+test('a large roster needs a quorum, and the error names the safe one', () => {
+  const { roster } = cases.find(({ name }) => name === 'roster: seven members without a quorum')
+  assert.throws(() => new Verifier({ network, roster }), { code: 'usage', message: /7 members.*quorum=5.*quorum: 5/ })
+  new Verifier({ network, roster, quorum: 3 }).verify(vectors.rows[1], 'ETH-USD', fresh)
+})
+
 test('the error for an ambiguous date names its line', () => {
   for (const name of ['roster: date in a comment', 'roster: until twice', 'roster: date without a time']) {
     const { roster } = cases.find((other) => other.name === name)

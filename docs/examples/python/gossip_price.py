@@ -133,6 +133,14 @@ class VerifiedPrice(_Evidence):
     round_time: datetime
     observed_time: datetime
 
+    def to_json(self) -> str:
+        """Return the signed fields as JSON. The prices are strings, because many parsers would round a number."""
+        return json.dumps({
+            "id": self.id, "network": self.network, "pair": self.pair,
+            "price": f"{self.price:f}", "price_e18": str(self.price_e18),
+            "round_time": self.round_time.isoformat(), "observed_time": self.observed_time.isoformat(),
+        })
+
 
 @dataclass(frozen=True)
 class StalePair:
@@ -148,13 +156,14 @@ class Verifier:
     It doesn't validate the values of other fields, and never returns them.
 
     roster is the contents of roster.txt. Get it from the operators, never from the node that you are checking.
-    quorum applies if the roster has no quorum= line. A price may be up to clock_skew ahead of this machine's clock.
+    quorum applies if the roster has no quorum= line. It is required with more than four members, and otherwise 3.
+    A price may be up to clock_skew ahead of this machine's clock.
     """
 
-    def __init__(self, network: str, roster: str, *, quorum: int = 3, clock_skew: float = 5) -> None:
+    def __init__(self, network: str, roster: str, *, quorum: int | None = None, clock_skew: float = 5) -> None:
         _require(_matches(network, r"[!-~]+"), "set network to the network's name, such as devnet")
         _require(isinstance(roster, str), "set roster to the contents of roster.txt, as a string")
-        _require(quorum in range(1, MAX_SIGNERS + 1), f"set quorum to 1 to {MAX_SIGNERS}")
+        _require(quorum is None or quorum in range(1, MAX_SIGNERS + 1), f"set quorum to 1 to {MAX_SIGNERS}")
         _require(0 <= clock_skew < math.inf, "set clock_skew to 0 or more")
         self._network = network
         self._roster = _Roster(roster, quorum)
@@ -225,7 +234,7 @@ class Client:
 
     headers are sent with every request, such as Authorization for a proxy. Only stream retries failed requests.
     It honors the variables http_proxy, https_proxy and no_proxy, but connects directly to a loopback address, and to an
-    http:// node with a private address.
+    http:// node with a private address. With headers, it never uses http_proxy, which could read them.
     """
 
     def __init__(self, url: str, verifier: Verifier, *, timeout: float = 10, headers: Mapping[str, str] | None = None) -> None:
@@ -235,6 +244,9 @@ class Client:
         )
         _require(0 < timeout < 1e6, "set timeout to a positive number below 1,000,000")
         self._node = _Endpoint(url.rstrip("/"), timeout, _parse_headers({} if headers is None else headers), _find_proxy(url))
+        if self._node.proxy and self._node.headers and url.startswith("http://"):
+            advice = "check the node, or use an https:// URL, because the client keeps headers from http_proxy"
+            self._node = replace(self._node, proxy=None, advice=advice)
         self._verifier = verifier
         self._reprobe_at = -math.inf  # when to send pending=1 again to a server that has rejected it
 
@@ -744,7 +756,7 @@ class _Subscription:
 class _Roster:
     """The standard roster format. Unknown words are rejected, because one could be meant to revoke a key."""
 
-    def __init__(self, text: str, default_quorum: int) -> None:
+    def __init__(self, text: str, stated_quorum: int | None) -> None:
         self._members: list[tuple[bytes, datetime, datetime]] = []  # address, from, until
         self._quorums: dict[datetime, int] = {}  # by start time
         for number, line in enumerate(re.split(r"\r\n?|\n", text.removeprefix("\ufeff")), 1):
@@ -757,13 +769,22 @@ class _Roster:
             raise GossipPriceError("roster", "the roster has no addresses: pass the contents of the network's roster.txt")
         if self._quorums and EPOCH not in self._quorums:
             raise GossipPriceError("roster", "every quorum in the roster has a date: add a line such as quorum=3")
-        self._quorums.setdefault(EPOCH, default_quorum)
+        if not self._quorums:
+            self._quorums[EPOCH] = stated_quorum or self._default_quorum()
+
+    def _default_quorum(self) -> int:
+        """Return 3, unless there are ever more than four members. Two groups of 3 could then disagree."""
+        largest = max(len(self._members_at(start)) for start in {start for _, start, _ in self._members})
+        safe = 2 * min(largest, MAX_SIGNERS) // 3 + 1
+        fix = f"add the line quorum={safe}, or set the quorum option to {safe}"
+        _require(largest <= 4, f"the roster has {largest} members but no quorum: {fix}")
+        return 3
 
     def _add(self, line: str) -> None:
         if re.search("[\v\f\x85\u2028\u2029]", line):
             raise ValueError("replace the unusual line break with LF")
         words = re.findall(r"[^ \t,]+", line.partition("#")[0])
-        if words and re.search(r"#.*\b(from|until)=\d", line, re.IGNORECASE):
+        if words and re.search(r"#.*\b(from|until)\W*=.*\d", line, re.IGNORECASE):  # every format of a date has a digit
             raise ValueError("a date in a comment has no effect: move it before the #")
         dates: dict[str, datetime] = {}
         while words and words[-1].startswith(("from=", "until=")):
@@ -788,12 +809,21 @@ class _Roster:
             address = _parse_address(word)
             if address is None:
                 raise ValueError("write quorum=N or an address with a valid checksum, and names after a #")
-            self._members.append((address, start, dates.get("until", FOREVER)))
+            self._add_member(address, start, dates.get("until", FOREVER))
+
+    def _add_member(self, address: bytes, start: datetime, end: datetime) -> None:
+        """Reject lines that overlap. Otherwise adding a line to revoke a key would leave it trusted."""
+        for other, other_start, other_end in self._members:
+            if other == address and (start, end) != (other_start, other_end) and max(start, other_start) < min(end, other_end):
+                raise ValueError("a date has no effect, because an earlier line has the same address: keep one of the lines")
+        self._members.append((address, start, end))
 
     def at(self, round_time: datetime) -> tuple[set[bytes], int]:
         """Return the members and the quorum of a round."""
-        members = {address for address, start, end in self._members if start <= round_time < end}
-        return members, self._quorums[max(start for start in self._quorums if start <= round_time)]
+        return self._members_at(round_time), self._quorums[max(start for start in self._quorums if start <= round_time)]
+
+    def _members_at(self, round_time: datetime) -> set[bytes]:
+        return {address for address, start, end in self._members if start <= round_time < end}
 
 
 def _require(condition: bool, fix: str) -> None:
@@ -1012,7 +1042,7 @@ class _Proxy:
         return http.client.HTTPConnection(*self.address, timeout=max(timeout(), 0.001))
 
     def is_bypassed(self, node_url: str, timeout: Callable[[], float]) -> bool:
-        """Report whether to connect directly, because the proxy would see the headers for a private http:// node.
+        """Report whether to connect directly, because the proxy may have no route to a private http:// node.
 
         The first route that works is kept, because the name of a container stops resolving while it restarts.
         """
@@ -1026,15 +1056,6 @@ class _Proxy:
             with suppress(OSError), socket.create_connection(address, max(seconds, 0.001)):
                 self.is_needed = False
                 return True
-        return bool(addresses) and not self._reaches(node_url, timeout() / 2)
-
-    def _reaches(self, node_url: str, seconds: float) -> bool:
-        """Report whether the node responds through the proxy. The request omits the node's credentials."""
-        deadline = time.monotonic() + seconds
-        with suppress(OSError, ValueError, http.client.HTTPException), closing(self.connect(lambda: seconds)) as connection:
-            connection.request("GET", f"{node_url}/v1/openapi.json", headers={"User-Agent": USER_AGENT, **self.headers})
-            with _response(connection, lambda: deadline - time.monotonic()) as response:
-                return response.status in (200, 401)  # the other errors may be the proxy's own
         return False
 
     def tunnel(self, host: str, port: int, timeout: Callable[[], float]) -> ssl.SSLSocket:
@@ -1099,6 +1120,7 @@ class _Endpoint:
     timeout: float
     headers: dict[str, str] = field(repr=False)
     proxy: _Proxy | None
+    advice: str = "check the URL and the node"  # for a failed connection
 
     def get_json(self, path: str, max_bytes: int = MAX_BYTES) -> dict[str, object]:
         deadline = time.monotonic() + self.timeout
@@ -1128,7 +1150,7 @@ class _Endpoint:
         except (OSError, ValueError, OverflowError, http.client.HTTPException) as error:
             cause = error if isinstance(error, OSError) else None  # the others can quote a response that echoes a header
             reason = repr(cause) if cause else type(error).__name__
-            message = f"the request to {url} failed ({reason:.200}): check the URL and the node"
+            message = f"the request to {url} failed ({reason:.200}): {self.advice}"
             raise GossipPriceError("connection", message) from cause
 
     def _connect(self, timeout: Callable[[], float]) -> tuple[http.client.HTTPConnection, str, dict[str, str]]:
@@ -1220,7 +1242,7 @@ def main() -> int:
     parser.add_argument("--url", default="http://127.0.0.1:9000", help="base URL of a node or mirror (default: %(default)s)")
     parser.add_argument("--network", required=True, help="the network's name")
     parser.add_argument("--roster", required=True, type=Path, metavar="FILE", help="the network's roster.txt")
-    parser.add_argument("--quorum", type=int, default=3, help="used if the roster has no quorum= line (default: %(default)s)")
+    parser.add_argument("--quorum", type=int, help="used if the roster has no quorum= line (default: 3, for up to four members)")
     parser.add_argument("--max-age", required=True, type=float, metavar="SECONDS", help="reject older prices")
     parser.add_argument("--stream", action="store_true", help="keep printing new prices")
     args = parser.parse_args()
