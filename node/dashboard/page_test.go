@@ -161,7 +161,7 @@ func TestExamplesUseSelectedPairButNotHost(t *testing.T) {
 	t.Parallel()
 	got := words(between(page(t, healthy(t, 7, 2), "http://other.example/?pair=C01-USD"), `id="use">`, "</details>"))
 	for _, want := range []string{
-		"curl 'http://127.0.0.1:9000/v1/prices/latest?pair=C01-USD'",
+		"curl -fsS 'http://127.0.0.1:9000/v1/prices/latest?pair=C01-USD'",
 		"url: 'http://127.0.0.1:9000/', network: 'main', roster, quorum: 5 }",
 		"client.latest('C01-USD', { maxAgeMs: 1200000 })",
 		`Network: "main", Roster: roster, Quorum: 5, MaxAge: 1200000 * time.Millisecond}`,

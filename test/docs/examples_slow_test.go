@@ -68,7 +68,7 @@ func TestExamplesPrintOnlySignedPrices(t *testing.T) {
 	}))
 	defer silent.Close()
 	member := "0x" + strings.Repeat("1", 40)
-	_ = command(root, "timeout", "40", "follow", silent.URL, "ETH-USD", "devnet", "3", member).Run()
+	_ = command(root, "timeout", "40", "follow", "-max-age=1m", silent.URL, "ETH-USD", "devnet", "3", member).Run()
 	if requests.Load() < 2 {
 		t.Errorf("the Go example sent %d requests to an unresponsive node, want a retry", requests.Load())
 	}
@@ -86,9 +86,9 @@ func TestExamplesPrintOnlySignedPrices(t *testing.T) {
 		check := command(js, "node", append([]string{"check.mjs", "devnet", "3"}, addresses...)...)
 		check.Stdin = strings.NewReader(fetchRows(t, url))
 		// The Go example follows the prices until it is stopped.
-		follow := command(root, "sh", append([]string{"-c", `timeout 4 follow "$@"`, "sh", url, "ETH-USD", "devnet", "3"}, addresses...)...)
+		follow := command(root, "sh", append([]string{"-c", `timeout 4 follow -max-age 1m "$@"`, "sh", url, "ETH-USD", "devnet", "3"}, addresses...)...)
 		for _, c := range []*exec.Cmd{
-			check, follow, command(root, "sh", "docs/examples/read.sh", url, "ETH-USD", "devnet", "3", members),
+			check, follow, command(root, "sh", "docs/examples/read.sh", url, "ETH-USD", "devnet", "3", members, "60"),
 		} {
 			output, err := c.Output()
 			if strings.Contains(string(output), "ETH-USD 9999.25") {

@@ -3,7 +3,7 @@
 //
 // Usage:
 //
-//	go run ./docs/examples/go [-max-age DURATION] URL PAIR NETWORK QUORUM ROSTER|ADDRESS...
+//	go run ./docs/examples/go -max-age DURATION URL PAIR NETWORK QUORUM ROSTER|ADDRESS...
 //
 // A faulty node can replay an old price with valid signatures, so set -max-age to a few times the interval between
 // your network's prices. The command logs an error instead of printing an older price, and when the last price
@@ -14,37 +14,30 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"log"
-	"net/http"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/client"
 )
 
-// defaultMaxAge is long enough for any network, because rounds and GP_HEARTBEAT last at most a day.
-const defaultMaxAge = 25 * time.Hour
-
 func main() {
-	maxAge := flag.Duration("max-age", defaultMaxAge, "reject a price whose round started more than `DURATION` ago")
+	maxAge := flag.Duration("max-age", 0, "reject a price whose round started more than `DURATION` ago")
 	flag.Parse()
 	args := flag.Args()
 	if len(args) < 5 {
-		log.Fatal("usage: [-max-age DURATION] URL PAIR NETWORK QUORUM ROSTER|ADDRESS...")
+		log.Fatal("usage: -max-age DURATION URL PAIR NETWORK QUORUM ROSTER|ADDRESS...")
 	}
 	if *maxAge <= 0 {
-		log.Fatal("-max-age must be positive")
+		log.Fatal("set -max-age to a few times the interval between your network's prices, such as 1m for the devnet")
 	}
 	quorum, err := strconv.Atoi(args[3])
 	if err != nil || quorum < 1 {
@@ -54,13 +47,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	c, err := client.New(args[0], client.Config{
-		Network: args[2], Roster: members, Quorum: quorum, MaxAge: *maxAge,
-
-		// Most programs can leave these two out.
-		ClockSkew:  defaultMaxAge, // tolerate a slow clock
-		HTTPClient: newHTTPClient(http.DefaultTransport, log.Default()),
-	})
+	c, err := client.New(args[0], client.Config{Network: args[2], Roster: members, Quorum: quorum, MaxAge: *maxAge})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -100,7 +87,7 @@ func follow(ctx context.Context, c *client.Client, pair string, out io.Writer, l
 // readRoster returns the content of a roster file, or turns a list of addresses into one.
 func readRoster(args []string) ([]byte, error) {
 	if len(args) == 1 && !strings.HasPrefix(strings.ToLower(args[0]), "0x") {
-		return readRosterFile(args[0])
+		return os.ReadFile(args[0])
 	}
 	var list []byte
 	for _, arg := range args {
@@ -112,46 +99,4 @@ func readRoster(args []string) ([]byte, error) {
 		list = fmt.Appendln(list, address)
 	}
 	return list, nil
-}
-
-// readRosterFile drops a roster's comments, because the client would reject one that has a date such as from=2026-01-01.
-func readRosterFile(path string) ([]byte, error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	text, err := roster.Normalize(bytes.NewReader(data))
-	return regexp.MustCompile("#.*").ReplaceAll([]byte(text), nil), err
-}
-
-// newHTTPClient shows how to change the way that node/client sends requests. This client follows redirects, and logs
-// an outage at once, which a stream reports only when its price becomes stale.
-func newHTTPClient(transport http.RoundTripper, log *log.Logger) *http.Client {
-	return &http.Client{Transport: outageLogger{transport, log}, Timeout: 30 * time.Second, CheckRedirect: checkRedirect}
-}
-
-type outageLogger struct {
-	next http.RoundTripper
-	log  *log.Logger
-}
-
-func (o outageLogger) RoundTrip(request *http.Request) (*http.Response, error) {
-	response, err := o.next.RoundTrip(request)
-	if err != nil {
-		o.log.Printf("%s: %v", request.URL, err)
-	} else if response.StatusCode >= http.StatusInternalServerError || response.StatusCode == http.StatusTooManyRequests {
-		o.log.Printf("%s: %s", request.URL, response.Status)
-	}
-	return response, err
-}
-
-// checkRedirect keeps a password in the node's URL from reaching another server.
-func checkRedirect(request *http.Request, via []*http.Request) error {
-	if len(via) >= 10 {
-		return errors.New("too many redirects")
-	}
-	if node := via[0].URL; request.URL.Scheme != node.Scheme || request.URL.Host != node.Host {
-		request.Header.Del("Authorization")
-	}
-	return nil
 }

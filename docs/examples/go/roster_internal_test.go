@@ -5,6 +5,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -51,6 +52,36 @@ quorum=4 from=1970-01-01T01:06:00+01:00
 	}
 	if _, err := readRoster(strings.Fields(text)); err == nil {
 		t.Error("readRoster accepted a roster file's words as arguments, want an error")
+	}
+}
+
+// The cases are those of the three clients. The example's QUORUM argument states a quorum, so none needs a default.
+func TestJSExampleRejectsTheSameRostersAsTheClients(t *testing.T) {
+	t.Parallel()
+	dir := installJS(t)
+	var shared struct {
+		Network string
+		Cases   []struct{ Name, Roster, Row, Want string }
+	}
+	data, err := os.ReadFile("../../../node/client/testdata/cases.json")
+	if err := errors.Join(err, json.Unmarshal(data, &shared)); err != nil || len(shared.Cases) == 0 {
+		t.Fatalf("got %d cases and the error %v, want some and none", len(shared.Cases), err)
+	}
+	for _, c := range shared.Cases {
+		if !strings.HasPrefix(c.Name, "roster: ") || strings.HasSuffix(c.Name, ": list") { // it reads one address per line
+			continue
+		}
+		path := filepath.Join(dir, "roster.txt")
+		if err := os.WriteFile(path, []byte(c.Roster), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		check := exec.CommandContext(t.Context(), "node", filepath.Join(dir, "check.mjs"), shared.Network, "3", path)
+		check.Stdin = strings.NewReader(c.Row)
+		out, _ := check.Output()
+		verdict, _, _ := strings.Cut(string(out), " ") // empty if the roster is invalid
+		if want := map[string]string{"ok": "ok", "usage": "ok", "quorum": "FAIL"}[c.Want]; verdict != want {
+			t.Errorf("%s: got %q, want the verdict %q", c.Name, out, want)
+		}
 	}
 }
 

@@ -60,7 +60,7 @@ func run(t *testing.T, config client.Config, node mockNode) (prices, logged stri
 	t.Helper()
 	var out, logs strings.Builder
 	logger := log.New(&logs, "", 0)
-	config.HTTPClient = newHTTPClient(node, logger)
+	config.HTTPClient = &http.Client{Transport: node}
 	c, err := client.New("http://app:hunter2@node.invalid:9000", config)
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +76,7 @@ func TestFollow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		members := storetest.FixedNetwork(t, "acme", 3, 3)
 		path := filepath.Join(t.TempDir(), "roster.txt")
-		text := fmt.Appendf(nil, "%s # joined from=1999-01-01T00:00:00Z\n%s\n%s", members.Roster[0], members.Roster[1], members.Roster[2])
+		text := fmt.Appendf(nil, "%s # node1\n%s\n%s", members.Roster[0], members.Roster[1], members.Roster[2])
 		if err := os.WriteFile(path, text, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -122,11 +122,9 @@ func TestFollow(t *testing.T) {
 			{"forged network", time.Hour, afterForgery(`"acme"`, `"evil"`), "3000 4000 ", `"evil"`},
 			{"expiry", 2 * time.Minute, latestAged(0), "3000 ", "stale…old…2m0s"},
 			{"stale at the start", 2 * time.Minute, latestAged(3 * time.Minute), "", "stale…old…2m0s"},
-			{"daily price", defaultMaxAge, latestAged(24*time.Hour + time.Minute), "3000 ", ""},
-			{"older than a daily price", defaultMaxAge, latestAged(26 * time.Hour), "", "26h…old"},
 			{"forbidden stream", time.Hour, func() mockNode { return serve(row(0, 3000)) }, "3000 ", "403"},
-			{"redirect without the password", time.Hour, redirected, "3000 ", ""},
-			{"outage", defaultMaxAge, down, "", "/v1/stream…502"},
+			{"redirect", time.Hour, redirected, "", "redirects to http://node.invalid:9001"},
+			{"outage", time.Hour, down, "", "stale or missing…502"},
 		} {
 			prices, logged, err := run(t, client.Config{Network: "acme", Roster: roster, MaxAge: c.maxAge}, c.node())
 			if prices != c.prices || !message.Mentions(logged, c.logged) || !errors.Is(err, context.Canceled) {

@@ -13,10 +13,17 @@ export function readRoster(args, defaultQuorum) {
     throw new Error('roster: a quorum has an until=, or two have the same date')
   }
   if (quorums[0]?.from > 0) throw new Error('roster: the first quorum must have no date')
+  const members = lines.filter((line) => line.address)
+  if (members.length === 0) throw new Error('roster: there are no addresses')
+  const spans = (line, date) => line.from < date && date < line.until
+  const overlap = (a, b) => a.address === b.address && a.from < a.until && (spans(b, a.from) || spans(b, a.until))
+  if (members.some((a) => members.some((b) => overlap(a, b)))) {
+    throw new Error('roster: a date has no effect, because another line has the same address: keep one of the lines')
+  }
   return (start) => {
     const counts = (line) => line.from <= start && start < line.until
     return {
-      members: new Set(lines.filter((line) => line.address && counts(line)).map((line) => line.address)),
+      members: new Set(members.filter(counts).map((line) => line.address)),
       quorum: quorums.findLast(counts)?.quorum ?? defaultQuorum,
     }
   }
@@ -33,17 +40,24 @@ function checkArgument(arg) {
 
 // parseLine reads an address or quorum=N, then from=TIME and until=TIME. It returns a list of one line or none.
 function parseLine(text, number) {
+  if (/[\v\f\x85\u2028\u2029]/.test(text)) throw new Error(`roster, line ${number}: replace the unusual line break with LF`)
   const [first, ...dates] = text.split('#')[0].trim().split(/\s+/)
   if (first === '') return []
+  if (/#.*\b(from|until)\W*=.*\d/i.test(text)) {
+    throw new Error(`roster, line ${number}: a date in a comment has no effect: move it before the #`)
+  }
   const line = { from: 0, until: Infinity }
-  if (/^quorum=[1-9]\d*$/.test(first)) line.quorum = Number(first.split('=')[1])
+  if (/^quorum=([1-9]|[12]\d|3[01])$/.test(first)) line.quorum = Number(first.split('=')[1])
   else if (/^(0x)?[0-9a-fA-F]{40}$/.test(first)) line.address = getAddress(first)
   else throw new Error(`roster, line ${number}: want an address or quorum=N`)
   for (const word of dates) {
     const [, name, time] = word.match(/^(from|until)=(\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d))$/) ?? []
     const date = Date.parse(time)
     if (Number.isNaN(date)) throw new Error(`roster, line ${number}: want from= or until= and a time with its zone`)
-    line[name] = date
+    const day = time.slice(0, 10)
+    if (!new Date(day).toISOString().startsWith(day)) throw new Error(`roster, line ${number}: ${day} does not exist`)
+    if (dates.filter((other) => other.startsWith(name)).length > 1) throw new Error(`roster, line ${number}: write ${name}= once`)
+    line[name] = Math.ceil(date / 1000) * 1000 // rounds start on whole seconds
   }
   return [line]
 }
