@@ -44,7 +44,7 @@ func primaryOf(results []Result, ppm uint64) (price.Price, error) {
 	case slices.ContainsFunc(others, hasPrice):
 		return price.Price{}, errDisagree
 	}
-	return price.Price{}, fmt.Errorf("no other source confirms %s", primary.Source)
+	return price.Price{}, fmt.Errorf("no other source confirms %s; give the pair a second source that works", primary.Source)
 }
 
 // isOutvoted reports whether at least two of the others agree with their median, and p doesn't.

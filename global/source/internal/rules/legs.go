@@ -8,7 +8,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-var errDirectDisagree = fmt.Errorf("%w: no direct source confirms the converted price", errDisagree)
+var errDirectDisagree = fmt.Errorf("%w: no direct source confirms the converted price; "+
+	"check the leg, and fix or remove a direct source that is wrong", errDisagree)
 
 // leadsAwayFromDirect reports whether a direct source contradicts p, and the direct sources don't back it. A leg that
 // lags in a depeg makes all of its sources wrong together, and looks the same as a lone direct source that is wrong.
