@@ -39,12 +39,24 @@ func fingerprintIn(t *testing.T, output []byte) string {
 	return summary.Fingerprint
 }
 
-// memberEnvironment returns the settings of a member's node. As in the member's Compose file, the roster and the
+// recordedEnvironment returns the settings of a member's node. As in the member's Compose file, the roster and the
 // key are set outside the env files.
-func memberEnvironment(t *testing.T, member string) []string {
+func recordedEnvironment(t *testing.T, member string) []string {
 	t.Helper()
 	return append(environment(t, member, "accepted/network.env", "node.env"),
 		"GP_SIGNERS=accepted/roster.txt", "GP_KEYFILE=node.key")
+}
+
+// memberEnvironment is recordedEnvironment after the upgrade step that gives feeds secrets the prefix FEED_.
+func memberEnvironment(t *testing.T, member string) []string {
+	t.Helper()
+	settings := recordedEnvironment(t, member)
+	for _, line := range settings {
+		if !strings.HasPrefix(line, "GP_") {
+			settings = append(settings, "FEED_"+line)
+		}
+	}
+	return settings
 }
 
 // checkMemberSettings compares the settings in a member's directory with a recorded file.

@@ -102,8 +102,9 @@ func doctor(t *testing.T, program, dir string, settings []string) map[string]doc
 // doctorWithMock is like doctor, but takes the URL of the mock.
 func doctorWithMock(t *testing.T, mock, program, dir string, settings []string) map[string]doctorCheck {
 	t.Helper()
-	settings = append(slices.Clone(settings), "MOCK_URL="+mock, "GP_PRICEURL="+mock, "GP_DATADIR="+t.TempDir(),
-		"GP_APIADDR=127.0.0.1:0", "GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0", "GP_BOOTSTRAPADDR=", "GP_EXTERNALADDR=")
+	settings = append(slices.Clone(settings), "MOCK_URL="+mock, "FEED_MOCK_URL="+mock, "GP_PRICEURL="+mock,
+		"GP_DATADIR="+t.TempDir(), "GP_APIADDR=127.0.0.1:0",
+		"GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0", "GP_BOOTSTRAPADDR=", "GP_EXTERNALADDR=")
 	out, _ := run(t, program, dir, settings, "doctor", "--json") // some pairs have no price on purpose
 	checks := map[string]doctorCheck{}
 	for line := range strings.Lines(out) {

@@ -59,7 +59,8 @@ func newPresetNetwork(t *testing.T, program, dir string) *cluster.Cluster {
 		return strings.HasPrefix(line, "GP_BOOTSTRAPADDR=")
 	})
 	c.Settings = slices.Concat(c.Settings, shared,
-		[]string{"GP_SIGNERS=" + filepath.Join(accepted, "roster.txt"), "GP_PRICEURL=" + mock, "MOCK_URL=" + mock})
+		[]string{"GP_SIGNERS=" + filepath.Join(accepted, "roster.txt"), "GP_PRICEURL=" + mock},
+		[]string{"MOCK_URL=" + mock, "FEED_MOCK_URL=" + mock}) // for the release, and for the current program
 	return c
 }
 

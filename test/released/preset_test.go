@@ -92,7 +92,7 @@ func TestPresetMemberKeepsFingerprintSettingsAndPrices(t *testing.T) {
 
 // Members compare the hash of the shared feeds file in their status heartbeats.
 func TestPresetFeedsFileKeepsItsHash(t *testing.T) {
-	t.Setenv("MOCK_URL", "https://mock.example")
+	t.Setenv("FEED_MOCK_URL", "https://mock.example")
 	accepted := latest.path("preset/alpha/accepted")
 	settings := map[string]string{"GP_SIGNERS": filepath.Join(accepted, "roster.txt")}
 	for _, line := range environment(t, accepted, "network.env") {

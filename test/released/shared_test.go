@@ -35,6 +35,15 @@ func TestSharedFeedsMemberKeepsFingerprintSettingsAndPrices(t *testing.T) {
 	})
 }
 
+func TestSharedFeedsMemberIsToldToPrefixItsSecrets(t *testing.T) {
+	t.Parallel()
+	member, _ := latest.restoreConsortium(t, "shared", "alpha")
+	check := doctor(t, currentProgram(t), member, recordedEnvironment(t, member))["settings"]
+	if check.State != "failing" || !strings.Contains(check.Detail, "FEED_FUND_TOKEN") || !strings.Contains(check.Detail, "node.env") {
+		t.Errorf("settings check = %+v, want a failure that asks for FEED_FUND_TOKEN in node.env", check)
+	}
+}
+
 func TestSharedFeedsChangeTakesEffectOnceAccepted(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, fourthRelease, func(t *testing.T, r release) {

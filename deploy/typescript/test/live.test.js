@@ -19,13 +19,11 @@ const live = { skip: !url && 'run scripts/clients.sh', timeout: 90_000 }
 const devnet = url && { url, network: 'devnet', roster: readFileSync(rosterPath, 'utf8') }
 const temporaryDirectory = () => mkdtempSync(join(tmpdir(), 'gossip-price-'))
 
-// The command checks neither the pair nor the age. It also reads the number formats of exports, and is less strict
-// about dates in a roster.
+// The command checks neither the pair nor the age. It also reads the number formats of exports, and more formats
+// of dates in a roster.
 const ONLY_THE_COMMAND_ACCEPTS = [
   'row: other pair',
   'row: price with a leading zero',
-  'roster: date in a comment',
-  'roster: until twice',
   'roster: date without a time',
 ]
 
