@@ -12,7 +12,7 @@ import (
 func TestLabelsAreUnambiguousAndSafeToPrint(t *testing.T) {
 	t.Parallel()
 	lines := []struct{ rest, want string }{ // HEX stands for the short address
-		{"# alpha, run by Acme", "alpha"},
+		{"from=2021-01-01T00:00:00Z # alpha, run by Acme", "alpha"},
 		{"", "HEX"},
 		{"until=2020-01-01T00:00:00Z # former", "former"},
 		{"from=2100-01-01T00:00:00Z # future", "future"},
@@ -31,7 +31,7 @@ func TestLabelsAreUnambiguousAndSafeToPrint(t *testing.T) {
 	}
 	address := func(i int) signing.Address { return signing.Address{byte(i + 1)} }
 	text := fmt.Sprintln(address(0), "until=2020-01-01T00:00:00Z") // several lines for one key are not a clash
-	text += fmt.Sprintln(address(0), "until=2021-01-01T00:00:00Z # alpha")
+	text += fmt.Sprintln(address(0), "from=2020-06-01T00:00:00Z until=2021-01-01T00:00:00Z # alpha")
 	for i, line := range lines {
 		text += fmt.Sprintln(address(i), line.rest)
 	}
