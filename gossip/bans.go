@@ -5,10 +5,7 @@ import (
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
-	"github.com/libp2p/go-libp2p/core/control"
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/multiformats/go-multiaddr"
 
 	"github.com/gossip-price/gossip-price/global"
 )
@@ -87,36 +84,4 @@ func (b bans) add(id peer.ID, now time.Time) bool {
 func (b bans) has(id peer.ID, now time.Time) bool {
 	end, _ := b.Peek(id)
 	return now.Before(end)
-}
-
-// gater blocks connections to and from peers that are banned or not allowed.
-type gater struct {
-	allow func(peer.ID) bool // nil allows any secp256k1 identity
-	bans  bans
-}
-
-// InterceptPeerDial applies to every dial, including the DHT's.
-func (g gater) InterceptPeerDial(id peer.ID) bool { return g.allowed(id) }
-
-func (gater) InterceptAddrDial(peer.ID, multiaddr.Multiaddr) bool { return true }
-
-// InterceptAccept accepts every connection, because the peer's identity is not known until the handshake.
-func (gater) InterceptAccept(network.ConnMultiaddrs) bool { return true }
-
-// InterceptSecured is called once the handshake has authenticated the peer, before any application protocol
-// runs.
-func (g gater) InterceptSecured(_ network.Direction, id peer.ID, _ network.ConnMultiaddrs) bool {
-	return g.allowed(id)
-}
-
-func (gater) InterceptUpgraded(network.Conn) (bool, control.DisconnectReason) { return true, 0 }
-
-func (g gater) allowed(id peer.ID) bool {
-	if g.bans.has(id, time.Now()) {
-		return false
-	}
-	if _, err := PublicKey(id); err != nil {
-		return false
-	}
-	return g.allow == nil || g.allow(id)
 }

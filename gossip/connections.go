@@ -174,7 +174,7 @@ func (n *Network) redial(ctx context.Context, info peer.AddrInfo) {
 		n.host.peers.dialSucceeded(info.ID, time.Now())
 		return
 	}
-	allowed := !errors.Is(err, swarm.ErrGaterDisallowedConnection)
+	allowed := n.host.gate.allowed(info.ID)
 	next := n.host.peers.dialFailed(info.ID, allowed, time.Now())
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return // the node is stopping
@@ -211,6 +211,9 @@ func (n *Network) dial(ctx context.Context, info peer.AddrInfo) error {
 // doesn't mention a failed DNS lookup.
 func explainDialError(err error, addrs []multiaddr.Multiaddr) error {
 	if dial, ok := errors.AsType[*swarm.DialError](err); ok && len(dial.DialErrors) > 0 {
+		if errors.Is(err, swarm.ErrGaterDisallowedConnection) {
+			return fmt.Errorf("%w; %w", err, ErrPublicAddress)
+		}
 		return withKeyHint(err)
 	}
 	if names := hostNames(addrs); len(names) > 0 && errors.Is(err, swarm.ErrNoGoodAddresses) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"slices"
 	"strings"
@@ -84,6 +85,11 @@ type HostConfig struct {
 	// with a secp256k1 identity is allowed. If a connected peer stops being allowed, Network.Run disconnects
 	// it within 5 s.
 	Allow func(peer.ID) bool
+	// AllowPublic reports whether a peer may use an address that is neither loopback nor private, in either direction.
+	// If it is nil, every peer may.
+	AllowPublic func(peer.ID) bool
+	// Log, if set, is told about the peers that AllowPublic refuses.
+	Log *slog.Logger
 	// MaxPeers is the connection count above which connections are trimmed. The default is 256. A bootstrap
 	// node needs room for every node in its network.
 	MaxPeers int
@@ -134,7 +140,7 @@ func NewHost(cfg HostConfig) (*Host, error) {
 		return nil, errors.Join(fmt.Errorf("start host: create connection manager: %w", err), resources.Close())
 	}
 	bans := newBans()
-	gate := &gater{allow: cfg.Allow, bans: bans}
+	gate := newGater(cfg, bans)
 	h := &Host{gate: gate, bans: bans, peers: newPeerStore(), rescanUntil: new(atomic.Int64)}
 	announce := func(cached []multiaddr.Multiaddr) []multiaddr.Multiaddr { return cfg.announced(h.listenAddrs(cached)) }
 	options := append(cfg.options(),

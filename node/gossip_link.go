@@ -14,6 +14,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
@@ -71,13 +72,15 @@ func startHost(env environment, addresses addressCache, r prometheus.Registerer)
 		maxPeers = maxNodes
 	}
 	host, err := gossip.NewHost(gossip.HostConfig{
-		Key:        key,
-		Listen:     env.cfg.ConnectionAddr,
-		External:   env.cfg.ExternalAddr,
-		NetworkKey: env.cfg.NetworkKey,
-		Allow:      admission(env, addresses),
-		MaxPeers:   maxPeers,
-		Metrics:    r,
+		Key:         key,
+		Listen:      env.cfg.ConnectionAddr,
+		External:    env.cfg.ExternalAddr,
+		NetworkKey:  env.cfg.NetworkKey,
+		Allow:       admission(env, addresses),
+		AllowPublic: AllowPublic(env.cfg),
+		Log:         env.log,
+		MaxPeers:    maxPeers,
+		Metrics:     r,
 	})
 	if err != nil {
 		return nil, err
@@ -98,6 +101,20 @@ func admission(env environment, addresses addressCache) func(peer.ID) bool {
 		return env.policy.Admits(addresses.of(id), now) || slices.Contains(env.cfg.AllowedPeers, id) ||
 			slices.ContainsFunc(env.cfg.BootstrapAddr, isPeer) &&
 				slices.ContainsFunc(bootstrapNodes(env.cfg.BootstrapAddr, &env.policy, now, addresses.of), isPeer)
+	}
+}
+
+// AllowPublic returns the filter for peers at public addresses, or nil if a roster or a network key already keeps
+// outsiders from signing. Otherwise only the peers that the operator vouches for may have such an address.
+func AllowPublic(cfg config.Config) func(peer.ID) bool {
+	hasRoster := len(cfg.Signers) > 0 || cfg.SignersFile != "" || cfg.Roster != nil
+	if hasRoster || cfg.NetworkKey != nil {
+		return nil
+	}
+	return func(id peer.ID) bool {
+		// GP_BOOTSTRAPADDR alone vouches for nobody, because it is also set on a network that anyone can join.
+		isBootstrap := slices.ContainsFunc(cfg.BootstrapAddr, func(info peer.AddrInfo) bool { return info.ID == id })
+		return slices.Contains(cfg.AllowedPeers, id) || isBootstrap && len(cfg.AllowedPeers) > 0
 	}
 }
 

@@ -29,7 +29,7 @@ func settingsRules() []Rule {
 		Worst:       Warning,
 		evaluate:    checkOpenNetwork,
 		onBootstrap: true,
-		Meaning:     "Anyone can join, and one person with enough keys can form a quorum.",
+		Meaning:     "Any peer that may connect can sign, and one person with enough keys can form a quorum.",
 		Remedy:      "List the members' addresses in GP_SIGNERS on every node.",
 	}, {
 		Name:     string(checkname.Membership),

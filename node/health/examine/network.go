@@ -47,7 +47,11 @@ func (e *examination) checkNetwork(ctx context.Context) []health.Check {
 	if len(others) == 0 {
 		return slices.Concat(ports, passed("bootstrap", "this node is the only bootstrap node"), checkAnnounced(own, nil))
 	}
-	h, err := gossip.NewHost(gossip.HostConfig{Key: identity, NetworkKey: e.cfg.NetworkKey}) // needs no port
+	h, err := gossip.NewHost(gossip.HostConfig{ // needs no port
+		Key:         identity,
+		NetworkKey:  e.cfg.NetworkKey,
+		AllowPublic: node.AllowPublic(e.cfg),
+	})
 	if err != nil {
 		return append(ports, failed("bootstrap", err)...)
 	}
@@ -121,6 +125,9 @@ func explainFailure(err error, label string) (reason, remedy string) {
 	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
 		return lookup.Error(), "Check the host name in GP_BOOTSTRAPADDR, its DNS record, and this machine's DNS settings. " +
 			"A container's name resolves only while it is running."
+	}
+	if errors.Is(err, gossip.ErrPublicAddress) {
+		return gossip.ErrPublicAddress.Error(), "Set a roster, or use the bootstrap node's private address."
 	}
 	_, reason, _ = strings.Cut(err.Error(), "all dials failed") // after the peer ID, one line per address
 	reason = strings.Join(strings.Fields(cmp.Or(reason, err.Error())), " ")
