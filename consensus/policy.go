@@ -35,6 +35,9 @@ type Policy struct {
 	// [Policy.AgreementLimit].
 	QuorumTolerance uint64 `json:",omitempty"`
 
+	// Limits narrows the agreement on some pairs. A node neither proposes nor co-signs a price that violates them.
+	Limits map[price.Pair]price.Limits `json:",omitempty"`
+
 	// DeviationThreshold is GP_DEVIATIONTHRESHOLD, in parts per million. A new price is due only when it has
 	// moved by more than this, or when the heartbeat interval has elapsed. If it is 0, every price is signed
 	// in every round.
@@ -54,6 +57,14 @@ type Policy struct {
 // AgreementLimit returns how far a median may be from an observed price that supports it, in parts per million
 // (rules 4.5 and 4.10). It is never less than MaxDeviation.
 func (p *Policy) AgreementLimit() uint64 { return max(p.QuorumTolerance, p.MaxDeviation) }
+
+// AgreementLimitOf is like AgreementLimit, but narrowed by the pair's own tolerance (rule 4.5).
+func (p *Policy) AgreementLimitOf(pair price.Pair) uint64 {
+	if own := p.Limits[pair].Tolerance; own > 0 {
+		return min(own, p.AgreementLimit())
+	}
+	return p.AgreementLimit()
+}
 
 // Threshold returns a pair's deviation threshold, in parts per million. It applies only if DeviationThreshold
 // is set.

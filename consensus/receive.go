@@ -214,22 +214,26 @@ func (p *Policy) checkSupport(r *Report) error {
 			return ignored("report has an observation from a non-member")
 		}
 	}
-	for _, seen := range pricesByPair(r.Observations, r.pairs) {
-		if !p.supported(seen, term.Quorum) {
+	for pair, seen := range pricesByPair(r.Observations, r.pairs) {
+		if !p.supported(pair, seen, term.Quorum) {
 			return ignored("report has a pair without quorum support")
 		}
 	}
 	return nil
 }
 
-// supported reports whether at least quorum of a pair's observed prices are within GP_QUORUMTOLERANCE of their
-// median (rule 4.5).
-func (p *Policy) supported(seen []price.Price, quorum int) bool {
+// supported reports whether the median of a pair's observed prices is within the pair's bounds, and at least quorum of
+// those prices agree with it (rule 4.5).
+func (p *Policy) supported(pair price.Pair, seen []price.Price, quorum int) bool {
 	median := price.LowerMedian(seen)
+	if p.Limits[pair].Check(median) != nil {
+		return false
+	}
+	limit := p.AgreementLimitOf(pair)
 	near := 0
 	for _, s := range seen {
 		// Rule 4.5: the tolerance is relative to the observed price, not to the median.
-		if median.Within(s, p.AgreementLimit()) {
+		if median.Within(s, limit) {
 			near++
 		}
 	}

@@ -5,8 +5,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/wire"
+	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // Of four members, the first is faulty. It proposes any price, and may omit an honest observation. The expected
@@ -49,6 +52,50 @@ func TestQuorumToleranceDecidesWhichReportsAreSigned(t *testing.T) {
 		}
 		if len(outcomes) != 3 {
 			t.Errorf("%d%%: got the outcomes %v, want reports that are ignored, only accepted, and co-signed", percent, outcomes)
+		}
+	}
+}
+
+// Under the onchain preset, two members see USDC at 0.85 and have no limits. The third is the node under test.
+func TestPairLimitsNarrowTheAgreement(t *testing.T) {
+	t.Parallel()
+	const self = 2
+	bound := func(text string) price.Price { return quotes(t, "ETH-USD "+text+"\n")[0].Price }
+	for name, test := range map[string]struct {
+		limits map[price.Pair]price.Limits
+		signs  bool
+	}{
+		"no limits":       {nil, true},
+		"another pair's":  {map[price.Pair]price.Limits{"BTC-USD": {Tolerance: 10_000}}, true},
+		"a tolerance":     {map[price.Pair]price.Limits{"ETH-USD": {Tolerance: 10_000}}, false},
+		"a wider one":     {map[price.Pair]price.Limits{"ETH-USD": {Tolerance: 450_000}}, true},
+		"a min":           {map[price.Pair]price.Limits{"ETH-USD": {Bounds: price.Bounds{Min: bound("0.86")}}}, false},
+		"a min that fits": {map[price.Pair]price.Limits{"ETH-USD": {Bounds: price.Bounds{Min: bound("0.85")}}}, true},
+		"a max":           {map[price.Pair]price.Limits{"ETH-USD": {Bounds: price.Bounds{Max: bound("0.84")}}}, false},
+	} {
+		g := newGroup(t, 4, 3)
+		g.policy.QuorumTolerance, g.policy.Limits = 200_000, test.limits
+		var observations []*wire.Observation
+		for i, seen := range []string{"0.85", "0.85", "1", "1"} {
+			observations = append(observations, g.observation(i, fmt.Sprintln("ETH-USD", seen)))
+		}
+		cosigner, proposer := g.engine(self), g.engine(self)
+		for _, e := range []*consensus.Engine{cosigner, proposer} {
+			_, err := e.Observe(start(), start(), first(), quotes(t, "ETH-USD 1\n"))
+			g.must(err)
+		}
+		err := cosigner.ReceiveReport(start(), g.Encode(g.Report([]string{"ETH-USD"}, observations, g.keys[0])))
+		for _, i := range []int{0, 1, 3} {
+			g.must(proposer.ReceiveObservation(start(), g.Encode(observations[i])))
+		}
+		attestations, reports := 0, 0
+		for stages := range time.Duration(16) { // every turn
+			attestations += len(step(t, cosigner, start().Add(stages*stage)).Attestations)
+			reports += len(step(t, proposer, start().Add(stages*stage)).Reports)
+		}
+		if (attestations > 0) != test.signs || (reports > 0) != test.signs {
+			t.Errorf("%s: got %d attestations and %d reports for 0.85 (error: %v), want some: %t",
+				name, attestations, reports, err, test.signs)
 		}
 	}
 }

@@ -233,6 +233,7 @@ func (h *History) describeCertified(a *attempt, v *agreement.Verdict) Price {
 
 // whyMissing describes the first step at which an attempt failed for a pair.
 func (h *History) whyMissing(v *agreement.Verdict) string {
+	outOfBounds := h.policy.Limits[v.Pair].Check(v.Median)
 	switch {
 	case v.Priced == 0:
 		return "this node has no observations of this pair"
@@ -245,6 +246,8 @@ func (h *History) whyMissing(v *agreement.Verdict) string {
 			text += ", and no price has a majority"
 		}
 		return text
+	case outOfBounds != nil:
+		return fmt.Sprintf("this node won't sign the median, because %v", outOfBounds)
 	case len(v.Signers) == 0:
 		return fmt.Sprintf("%d of %d observations agree, but no node proposed a report", v.Agreeing, v.Priced)
 	case len(v.Signers) >= v.Quorum:

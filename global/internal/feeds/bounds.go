@@ -8,3 +8,17 @@ func (f *File) HasBounds(pair price.Pair, source string) bool {
 	s := f.Source(source)
 	return entry.Bounds != Bounds{} || (s != nil && s.Bounds != Bounds{})
 }
+
+// Limits returns the tolerances and bounds that the pairs' entries set, or nil if there are none.
+func (f *File) Limits() (limits map[price.Pair]price.Limits) {
+	for _, pair := range f.Pairs() {
+		entry := f.entries[pair]
+		if own := (price.Limits{Bounds: entry.Bounds, Tolerance: entry.Tolerance}); own != (price.Limits{}) {
+			if limits == nil {
+				limits = map[price.Pair]price.Limits{}
+			}
+			limits[pair] = own
+		}
+	}
+	return limits
+}

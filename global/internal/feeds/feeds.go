@@ -5,7 +5,6 @@ package feeds
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -41,18 +40,7 @@ type Feed struct {
 const MinTolerant = 3
 
 // Bounds are the limits of a plausible price. Either may be zero, which means no limit.
-type Bounds struct{ Min, Max price.Price }
-
-// Check fails if p is out of bounds.
-func (b Bounds) Check(p price.Price) error {
-	switch {
-	case p.Compare(b.Min) < 0:
-		return fmt.Errorf("%s is below the configured min of %s", p, b.Min)
-	case !b.Max.IsZero() && p.Compare(b.Max) > 0:
-		return fmt.Errorf("%s is above the configured max of %s", p, b.Max)
-	}
-	return nil
-}
+type Bounds = price.Bounds
 
 // Ref is an item in a list of sources, such as kraken or binance:USDT.
 type Ref struct {

@@ -60,6 +60,7 @@ type Verdict struct {
 	Pair price.Pair
 	// Median is the signed price, or else the median if a quorum or a majority agrees on it. Otherwise it is zero.
 	Median    price.Price
+	Limit     uint64             // how far the median may be from a price that agrees with it, in ppm
 	Agreeing  int                // prices that agree with Median, or else the size of the largest group
 	Priced    int                // votes that have a price
 	Signers   []consensus.Signed // of the pair's best supported report, unless Signed
@@ -76,8 +77,7 @@ type Verdict struct {
 type poll struct {
 	consensus.Attempt
 	Quorum int
-	Open   bool   // anyone may observe, so only those who did have a vote
-	Limit  uint64 // how far the median may be from a price that agrees with it, in ppm
+	Open   bool // anyone may observe, so only those who did have a vote
 
 	voters []voter // sorted by member
 }

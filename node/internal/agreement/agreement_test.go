@@ -86,6 +86,16 @@ func TestJudgeNamesOutliersOnlyAgainstAMajority(t *testing.T) {
 	}
 }
 
+func TestJudgeUsesAPairsOwnTolerance(t *testing.T) {
+	t.Parallel()
+	policy, e := evidence(3, true, []string{"0.85", "0.85", "1", "1"})
+	policy.QuorumTolerance, policy.Limits = 200_000, map[price.Pair]price.Limits{eth: {Tolerance: 10_000}}
+	verdicts := agreement.Judge(policy, e, []price.Pair{"BTC-USD", eth})
+	if wide, narrow := verdicts[0].Agreeing, verdicts[1].Agreeing; wide != 4 || narrow != 2 {
+		t.Errorf("%d members agree without a tolerance and %d with one, want 4 and 2", wide, narrow)
+	}
+}
+
 func TestTieNamesBothGroups(t *testing.T) {
 	t.Parallel()
 	got := judge(t, 3, true, "100", "100", "95", "95").DescribeTie(roster.Names{{1}: "a", {2}: "b", {3}: "c", {4}: "d"})

@@ -38,6 +38,7 @@ func Judge(policy *consensus.Policy, e *Evidence, pairs []price.Pair) []Verdict 
 	for k, pair := range pairs {
 		v := &verdicts[k]
 		v.poll, v.index, v.Pair = p, k, pair
+		v.Limit = policy.AgreementLimitOf(pair)
 		e.addOutcome(v, nextSigned)
 		e.judgeVotes(v, policy)
 		if !v.Signed && v.Priced > 0 { // under overload, nobody observes most pairs
@@ -206,7 +207,7 @@ func (e *Evidence) bestSigners(pair price.Pair) (signers []consensus.Signed) {
 
 // newPoll collects the votes of the attempt's observers, and of anyone else who sent an observation.
 func (e *Evidence) newPoll(policy *consensus.Policy, pairs []price.Pair) *poll {
-	p := &poll{Attempt: e.Attempt, Quorum: policy.In(e.Round).Quorum, Open: policy.Open(), Limit: policy.AgreementLimit()}
+	p := &poll{Attempt: e.Attempt, Quorum: policy.In(e.Round).Quorum, Open: policy.Open()}
 	members := slices.Clone(policy.Observers(e.Attempt))
 	for _, o := range e.Observations {
 		members = append(members, o.Observer)
