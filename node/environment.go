@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node/internal/devkeys"
 )
 
@@ -87,6 +88,7 @@ func Policy(cfg config.Config) consensus.Policy {
 		Roster:             slices.SortedFunc(slices.Values(cfg.Signers), signing.Address.Compare),
 		MaxDeviation:       cfg.MaxDeviation,
 		QuorumTolerance:    cfg.QuorumTolerance,
+		Limits:             cfg.Feeds.Limits(),
 		ClockSkew:          cfg.ClockSkew,
 		DeviationThreshold: cfg.DeviationThreshold,
 		Thresholds:         cfg.Feeds.Thresholds(),
@@ -109,13 +111,20 @@ func readRosterOrNobody(cfg config.Config) *roster.Roster {
 	return file.Current()
 }
 
-// checkQuorum rejects members without a quorum, which only a Config that a program filled in can have.
-func (e *environment) checkQuorum() error {
-	if term := e.policy.Members().At(e.now()); term.Quorum < 1 && !term.Open {
+// checkSettings rejects settings under which the node would sign other prices than the program asked for. config.Load
+// never returns those.
+func (e *environment) checkSettings() error {
+	switch term := e.policy.Members().At(e.now()); {
+	case term.Quorum < 1 && !term.Open:
 		return fmt.Errorf("%w: the roster has a quorum of %d, want at least 1: set Config.MinimumSignerCount, "+
 			"or add a quorum= line to the roster", config.ErrInvalid, term.Quorum)
+	case !slices.Contains([]source.Rule{"", source.First, source.Median}, e.cfg.PriceRule):
+		return fmt.Errorf("%w: unknown price rule %q: set Config.PriceRule to first or median", config.ErrInvalid, e.cfg.PriceRule)
+	case e.cfg.FeedsFile != "" && e.cfg.Feeds == nil:
+		return fmt.Errorf("%w: the feeds file %s hasn't been read: call Config.ReadFeeds", config.ErrInvalid, e.cfg.FeedsFile)
+	default:
+		return nil
 	}
-	return nil
 }
 
 // Address returns the node's signer address.

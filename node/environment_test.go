@@ -39,20 +39,26 @@ func TestPolicyReadsRosterFileThatParseOnlyNames(t *testing.T) {
 	}
 }
 
-func TestNodeWithMembersNeedsQuorum(t *testing.T) {
+func TestNodeRejectsAConfigThatItCannotFollow(t *testing.T) {
 	t.Parallel()
-	cfg, err := config.Parse(map[string]string{"GP_CONNECTIONADDR": "/ip4/127.0.0.1/tcp/0", "GP_DATADIR": t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg.Signers, cfg.MinimumSignerCount = []signing.Address{{1}}, 0
-	ctx, cancel := context.WithCancel(t.Context())
-	n, err := node.New(ctx, cfg, node.Parts{Log: slog.New(slog.DiscardHandler), Now: time.Now, Source: fundSource{}})
-	cancel()
-	if err == nil {
-		_ = n.Run(ctx) // closes the node
-	}
-	if !errors.Is(err, config.ErrInvalid) || !message.Mentions(err.Error(), "MinimumSignerCount") {
-		t.Errorf("New = %v, want ErrInvalid, mentioning MinimumSignerCount", err)
+	for fix, spoil := range map[string]func(*config.Config){
+		"MinimumSignerCount": func(c *config.Config) { c.Signers, c.MinimumSignerCount = []signing.Address{{1}}, 0 },
+		"PriceRule":          func(c *config.Config) { c.PriceRule = "mean" },
+		"ReadFeeds":          func(c *config.Config) { c.FeedsFile = "feeds.yaml" },
+	} {
+		cfg, err := config.Parse(map[string]string{"GP_CONNECTIONADDR": "/ip4/127.0.0.1/tcp/0", "GP_DATADIR": t.TempDir()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		spoil(&cfg)
+		ctx, cancel := context.WithCancel(t.Context())
+		n, err := node.New(ctx, cfg, node.Parts{Log: slog.New(slog.DiscardHandler), Now: time.Now, Source: fundSource{}})
+		cancel()
+		if err == nil {
+			_ = n.Run(ctx) // closes the node
+		}
+		if !errors.Is(err, config.ErrInvalid) || !message.Mentions(err.Error(), fix) {
+			t.Errorf("New = %v, want ErrInvalid, mentioning %s", err, fix)
+		}
 	}
 }

@@ -118,7 +118,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	if err != nil {
 		return nil, err
 	}
-	if err := env.checkQuorum(); err != nil {
+	if err := env.checkSettings(); err != nil {
 		return nil, err
 	}
 	stores, err := openStores(ctx, env, parts.Prices, opened)

@@ -36,12 +36,6 @@ func openSource(ctx context.Context, env environment, m memory, series *store.Se
 		m.metrics.CountRequest(name, answers, err)
 		m.lastFetch.recordRequest(name, err)
 	})
-	switch env.cfg.PriceRule {
-	case "", source.First, source.Median:
-	default: // only in a Config that a program filled in
-		env.log.Warn("unknown price rule", "rule", env.cfg.PriceRule, "using", source.First,
-			"remedy", "Set Config.PriceRule to source.First or source.Median.")
-	}
 	if env.cfg.Feeds != nil { // otherwise no pair can be halted
 		market.LastSigned = lastSigned(ctx, env, m, series)
 	}

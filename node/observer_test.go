@@ -83,18 +83,3 @@ func TestStartAtEndOfRoundDoesNotBlameSource(t *testing.T) {
 		t.Errorf("the first warning is about round %s, want 2026-01-02T12:00:00", round)
 	}
 }
-
-func TestUnknownPriceRuleIsReported(t *testing.T) {
-	t.Parallel()
-	cfg := processConfig(t.TempDir())
-	cfg.PriceRule, cfg.PriceURL = "mean", "http://127.0.0.1:1"
-	var log logBuffer
-	n, err := node.New(t.Context(), cfg, node.Parts{Log: slog.New(slog.NewTextHandler(&log, nil)), Now: time.Now})
-	check(t, err)
-	stopped := make(chan error, 1)
-	go func() { stopped <- n.Run(t.Context()) }()
-	t.Cleanup(func() { check(t, <-stopped) })
-	if used := log.wait(t, `msg="unknown price rule".* rule=mean using=(\S+)`); used != "first" {
-		t.Errorf("the node uses the rule %s, want first", used)
-	}
-}

@@ -29,7 +29,7 @@ import (
 // Config is a valid set of node settings. Load builds one from the environment, and a program that embeds
 // nodes may fill one in directly. The fields have the same names and order as the variables.
 //
-// Start from [Default] or [Parse], because a zero field doesn't select the default. Without a roster, anyone can sign.
+// Start from [Default] or [Parse], because a zero field doesn't select the default. Without a roster, any peer can sign.
 // With a zero Archive, the journal keeps no history, and with a zero FetchPriceInterval or FlushInterval, the node
 // panics.
 type Config struct {

@@ -154,6 +154,20 @@ func TestLoadRejectsASecretThatIsOnlyANewline(t *testing.T) {
 	}
 }
 
+// Ignoring the name would start a node without its network key, or on another database.
+func TestParseRejectsSecretFiles(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"GP_NETWORKKEY", "GP_PRIVATEKEY", "GP_DATABASEURL"} {
+		settings := map[string]string{name + config.FileSuffix: "/run/secrets/a"}
+		if _, err := config.Parse(settings); !isSingleError(err, name+config.FileSuffix, "pass the secret as "+name) {
+			t.Errorf("%v: got %v, want one error that asks for the secret itself", settings, err)
+		}
+		if err := config.Validate(settings); err != nil {
+			t.Errorf("%v: Validate = %v, want no error", settings, err)
+		}
+	}
+}
+
 func TestParseRejectsANewlineThatWouldOpenTheNetwork(t *testing.T) {
 	t.Parallel()
 	if _, err := config.Parse(map[string]string{"GP_NETWORKKEY": "\n"}); !isSingleError(err, "GP_NETWORKKEY", "only a newline") {

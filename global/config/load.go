@@ -212,18 +212,29 @@ func (p *parser) requireTCP(v *variable, addrs []multiaddr.Multiaddr) {
 // Validate checks the names and values of some node settings, without reading the environment or any file.
 // Its error has the same form as Load's.
 func Validate(settings map[string]string) error {
-	_, err := Parse(settings)
-	return err
+	var p parser
+	p.parseMap(settings)
+	return p.err()
 }
 
 // Parse returns the defaults, overridden by the given GP_ settings. Its error has the same form as Load's.
 //
-// It reads no GP_ variable and no file. Pass secrets themselves, because it ignores names such as GP_NETWORKKEY_FILE,
-// and the node would run without that key. An empty value counts as unset, and without a roster anyone can sign.
-// A node reads its roster file when it starts, but for a feeds file, call [Config.ReadFeeds].
+// It reads no GP_ variable and no file, so pass secrets themselves: a name such as GP_NETWORKKEY_FILE is an error. An
+// empty value counts as unset, and without a roster any peer can sign. A node reads its roster file when it starts, but
+// for a feeds file, call [Config.ReadFeeds].
 func Parse(settings map[string]string) (Config, error) {
-	var r raw
 	var p parser
+	for _, s := range Settings() {
+		if name := s.Name + FileSuffix; s.Secret && input.Trim(settings[name]) != "" {
+			p.problems = append(p.problems, fmt.Sprintf("%s: config.Parse reads no files: pass the secret as %s", name, s.Name))
+		}
+	}
+	c := p.parseMap(settings)
+	return c, p.err()
+}
+
+func (p *parser) parseMap(settings map[string]string) Config {
+	var r raw
 	setDefaults(&r, settings)
 	for name, value := range settings {
 		p.problems = append(p.problems, nameProblems([]string{name + "=" + value})...)
@@ -232,5 +243,5 @@ func Parse(settings map[string]string) (Config, error) {
 	c := p.parseConfig(&r)
 	p.checkRelations(&r, &c)
 	c.warnings = p.warnings
-	return c, p.err()
+	return c
 }
