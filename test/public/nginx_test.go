@@ -41,6 +41,17 @@ func TestNginxProxiesOnlyPublicAPI(t *testing.T) {
 	}
 }
 
+// The status page and the rounds quote errors, which can name internal hosts.
+func TestNginxHidesErrorMessagesByDefault(t *testing.T) {
+	t.Parallel()
+	c := newSite(t, fmt.Sprint("127.0.0.1:", cluster.FreePort(t))).newClient(t)
+	for _, path := range []string{"/", "/v1/rounds", "/v1/rounds/latest"} {
+		if r := c.get(path); r.status != http.StatusNotFound || !strings.Contains(r.body, notPublic) {
+			t.Errorf("%s: got %d %.200s, want nginx's 404", path, r.status, r.body)
+		}
+	}
+}
+
 func testTLS(t *testing.T, s *site) {
 	for version, want := range map[uint16]bool{tls.VersionTLS11: false, tls.VersionTLS12: true, tls.VersionTLS13: true} {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)

@@ -60,9 +60,9 @@ type site struct {
 	clients     atomic.Uint32
 }
 
-// newDevnetSite starts a devnet behind nginx, and waits for its first stored price.
+// newDevnetSite starts a devnet behind nginx with the status page published, and waits for its first stored price.
 func newDevnetSite(t *testing.T) *site {
-	s := newSite(t, fmt.Sprint("127.0.0.1:", cluster.FreePort(t)))
+	s := newSite(t, fmt.Sprint("127.0.0.1:", cluster.FreePort(t)), [2]string{"# ~^/(|api", "~^/(|api"})
 	s.program = cluster.Build(t)
 	s.start(t, s.program, "devnet", "--api", s.node, "--data", s.dir+"/devnet", "--interval", "1s", "--settle", "1s",
 		"--flush", "1s", "--prices", "../../global/source/eth-usd-coinbase-1m.csv")
