@@ -32,6 +32,7 @@ func applyClientOptions(c *pgconn.Config) error {
 	}
 	ignoreWaivedRequirements(c)
 	applyKeepalives(c)
+	keepOptionalTLSPrivate(c)
 	return cmp.Or(applyHostaddr(c), applyTLSVersions(c))
 }
 

@@ -43,6 +43,8 @@ const (
 // results as text, and send only startup parameters that PgBouncer accepts. Use SET LOCAL instead of adding
 // startup parameters.
 //
+// Unless the URL's sslmode requires or disables TLS, a connection to a public address fails.
+//
 // A pool rereads certificates, keys and the passfile for each new connection.
 func Parse(databaseURL string) (*pgxpool.Config, error) {
 	if err := input.CheckPostgres(databaseURL); err != nil {
