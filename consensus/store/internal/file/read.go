@@ -133,7 +133,7 @@ func readWith(ctx context.Context, path string, options url.Values, read func(*s
 	case HasCode(err, sqlite3.SQLITE_NOTADB):
 		return fmt.Errorf("%w; expected a node's prices.db", err)
 	case HasCode(err, sqlite3.SQLITE_CORRUPT):
-		return fmt.Errorf("%w; if this is a copy, take a new one with sqlite3's .backup command", err)
+		return fmt.Errorf("%w; if this is a copy, take a new one with sqlite3's VACUUM INTO", err)
 	}
 	return err
 }
