@@ -16,7 +16,7 @@ func TestPruneSkipsPartitionsAfterTheCutoff(t *testing.T) {
 	t.Parallel()
 	m := newOldMonths(t, postgrestest.Start(t))
 	begin(t, m.owner, "ALTER INDEX prices_2026_08_pkey SET TABLESPACE pg_default")
-	expect(t, 0, "deleted 50 rows", "", "", "prune", "--older-than", "2026-05-20", "--yes", "--database", m.owner)
+	expect(t, 0, "deleted 50 rows", "", "", "prune", "--older-than", "2026-05-20", "--yes", "--network", "acme", "--database", m.owner)
 }
 
 // The cutoff is within July, so that prune both drops partitions and deletes in batches.

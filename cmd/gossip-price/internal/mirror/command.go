@@ -54,15 +54,14 @@ in GP_DATADIR for Postgres.`
 const maxSources = 32
 
 type flags struct {
-	from     []string
-	signers  string
-	quorum   int
-	network  string
-	database string
-	since    string
-	follow   bool
-	addr     string
-	timing   cli.TimingFlags
+	from    []string
+	signers string
+	quorum  int
+	network string
+	since   string
+	follow  bool
+	addr    string
+	timing  cli.TimingFlags
 }
 
 // Command returns the mirror command.
@@ -91,8 +90,7 @@ func Command(env *cli.Env) *cobra.Command {
 		"trusted signers (`DIR|FILE|LIST`): the network's directory, a roster file or comma-separated addresses")
 	cli.QuorumFlag(set, &f.quorum)
 	cli.TextFlag(set, &f.network, "network", "accept only rows from network `NAME`")
-	set.StringVar(&f.database, "database", "",
-		"database `URL` to copy into, postgres://... or sqlite:FILE (default: GP_DATABASEURL)")
+	set.String("database", "", "database `URL` to copy into, postgres://... or sqlite:FILE (default: GP_DATABASEURL)")
 	cli.StartFlag(set, &f.since, "since", "copy only the rounds since `TIME`, such as 2026-11-01 or 90d")
 	set.BoolVar(&f.follow, "follow", false, "keep copying, and serve the API")
 	cli.HostPortFlag(set, &f.addr, "addr", "", "with --follow, serve the API on `HOST:PORT` (default: GP_APIADDR)")
@@ -109,7 +107,11 @@ func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err e
 	if err != nil {
 		return err
 	}
-	m, url, err := f.parse(env, &cfg)
+	url, err := cli.TargetDatabase(set, cfg.DatabaseURL)
+	if err != nil {
+		return err
+	}
+	m, err := f.parse(env, &cfg, url)
 	if err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
@@ -146,45 +148,41 @@ func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err e
 	return m.copyOnce(ctx, env.Stdout, &printer{out: env.Stderr})
 }
 
-// parse validates the flags. It returns a mirror without a database, and the URL of the database.
-func (f *flags) parse(env *cli.Env, cfg *config.Config) (m *mirror, url string, err error) {
-	url, err = cli.ParseDatabase("--database", f.database)
-	url = cmp.Or(url, cfg.DatabaseURL)
+// parse validates the flags and the URL of the database. It returns a mirror without a database.
+func (f *flags) parse(env *cli.Env, cfg *config.Config, url string) (m *mirror, err error) {
 	switch {
-	case err != nil:
-		return nil, "", err
 	case len(f.from) == 0:
-		return nil, "", errors.New("--from is required: pass the URL of a node or a database, or an exported file")
+		return nil, errors.New("--from is required: pass the URL of a node or a database, or an exported file")
 	case len(f.from) > maxSources:
-		return nil, "", fmt.Errorf("--from appears %d times; the limit is %d", len(f.from), maxSources)
+		return nil, fmt.Errorf("--from appears %d times; the limit is %d", len(f.from), maxSources)
 	case f.signers == "":
-		return nil, "", errors.New("--signers is required: pass the network's directory or roster file")
+		return nil, errors.New("--signers is required: pass the network's directory or roster file")
 	case f.network == "":
-		return nil, "", errors.New("--network is required: pass the nodes' GP_NETWORK, or devnet for a devnet")
+		return nil, errors.New("--network is required: pass the nodes' GP_NETWORK, or devnet for a devnet")
 	case !config.ValidNetwork(f.network):
-		return nil, "", fmt.Errorf("--network must be %s", config.NetworkRule)
+		return nil, fmt.Errorf("--network must be %s", config.NetworkRule)
 	case url == "":
-		return nil, "", errors.New("--database is required: pass postgres://... or sqlite:FILE")
+		return nil, errors.New("--database is required: pass postgres://... or sqlite:FILE")
 	case f.follow && slices.Contains(f.from, "-"):
-		return nil, "", errors.New("--follow can't read stdin; save the input to a file")
+		return nil, errors.New("--follow can't read stdin; save the input to a file")
 	case f.addr != "" && !f.follow:
-		return nil, "", errors.New("--addr requires --follow")
+		return nil, errors.New("--addr requires --follow")
 	}
 	m = &mirror{policy: consensus.Policy{Network: f.network, ClockSkew: cfg.ClockSkew}, start: f.since}
 	if m.policy.Dated, err = f.openRoster(); err != nil {
-		return nil, "", cli.SignersError(err)
+		return nil, cli.SignersError(err)
 	}
 	if err := cli.CheckQuorumFlag(m.policy.Dated.Current(), f.quorum); err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	for _, name := range f.from {
 		src, err := newSource(name, env.Stdin)
 		if err != nil {
-			return nil, "", fmt.Errorf("--from: %w", err)
+			return nil, fmt.Errorf("--from: %w", err)
 		}
 		m.sources = append(m.sources, src)
 	}
-	return m, url, nil
+	return m, nil
 }
 
 // openRoster returns a roster that can be reloaded if the mirror follows and --signers names a regular file.

@@ -1,7 +1,6 @@
 package operate
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,8 +34,8 @@ changes it. It fails instead if the nodes rely on it, as with the primary key or
 a column type.
 
 If you edit schema.hcl, migrate rejects an edit that would alter, lose or
-duplicate rows. It only warns if the harm depends on your pairs and prices. It
-also warns about blocks and attributes that have no effect.
+duplicate rows, and changes nothing. Only a check or a foreign key may reject
+rows, and gets a warning. So do blocks and attributes that have no effect.
 
 Non-unique indexes on prices are added after the other changes are committed,
 and a failure is only a warning. A large table is indexed while inserts
@@ -65,8 +64,7 @@ security that hides rows, and months without a partition.`,
   gossip-price migrate --partition --plan`,
 		Args: cobra.NoArgs,
 	}
-	database := c.Flags().String("database", "",
-		"database `URL` with the owner's credentials (default: GP_DATABASEURL)")
+	c.Flags().String("database", "", "database `URL` with the owner's credentials (default: GP_DATABASEURL)")
 	decimals := c.Flags().String("decimals", "", "convert stored prices to `FORMAT`: signed or 18")
 	partition := c.Flags().Bool("partition", false, "partition the prices table by month, or add missing partitions")
 	plan := c.Flags().Bool("plan", false, "print the SQL without applying it")
@@ -76,11 +74,9 @@ security that hides rows, and months without a partition.`,
 		if err != nil {
 			return err
 		}
-		flagURL, err := cli.ParseDatabase("--database", *database)
-		if err != nil {
+		if cfg.DatabaseURL, err = cli.TargetDatabase(c.Flags(), cfg.DatabaseURL); err != nil {
 			return err
 		}
-		cfg.DatabaseURL = cmp.Or(flagURL, cfg.DatabaseURL)
 		var notes strings.Builder
 		statements, err := migrate(c.Context(), env, migrations.Options{
 			DatabaseURL: cfg.StoreURL(), NodeURL: cfg.NodeDatabaseURL,

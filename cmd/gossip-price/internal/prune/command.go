@@ -2,7 +2,6 @@
 package prune
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/global"
@@ -19,8 +19,8 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/grants"
 )
 
-const help = `Delete the prices of old rounds. Without --yes, prune only shows what it would
-delete. For Postgres, run it as the owner of the table.
+const help = `Delete the old rounds of one network, for all of its pairs. Without --yes, prune
+only shows what it would delete. For Postgres, run it as the owner of the table.
 
 Nodes can keep running: prune drops whole partitions where it can, and deletes
 the other rows in small batches. It is safe to interrupt and to run again.
@@ -33,8 +33,8 @@ cutoff must be older than GP_ARCHIVE. Set it to the longest that any node uses.
 A following mirror also copies pruned rows again, unless it runs with --since.`
 
 type flags struct {
-	olderThan, database, network, export string
-	yes                                  bool
+	olderThan, network, export string
+	yes                        bool
 }
 
 // Command returns the prune command.
@@ -50,29 +50,25 @@ func Command(env *cli.Env) *cobra.Command {
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			// An unset shell variable must not skip the export, or widen what is deleted.
-			for name, value := range map[string]string{"database": f.database, "network": f.network, "export": f.export} {
+			for name, value := range map[string]string{"network": f.network, "export": f.export} {
 				if c.Flags().Changed(name) && input.Trim(value) == "" {
 					return fmt.Errorf("%w: --%s is empty", global.ErrUsage, name)
 				}
 			}
-			return run(c.Context(), env, &f)
+			return run(c.Context(), env, &f, c.Flags())
 		},
 	}
 	set := c.Flags()
 	cli.StartFlag(set, &f.olderThan, "older-than", "delete the rounds older than `AGE`, such as 90d or 2026-01-01")
-	set.StringVar(&f.database, "database", "", "database `URL` with the owner's credentials (default: GP_DATABASEURL)")
-	cli.TextFlag(set, &f.network, "network", "delete only the prices of network `NAME` (default: all networks)")
+	set.String("database", "", "database `URL` with the owner's credentials (default: GP_DATABASEURL)")
+	cli.TextFlag(set, &f.network, "network", "delete the prices of network `NAME` (required if the table has several)")
 	set.StringVar(&f.export, "export", "", "first write the rows to `FILE`, a new CSV file")
 	set.BoolVar(&f.yes, "yes", false, "delete the rows instead of only showing them")
 	return c
 }
 
-// parse validates the flags, and returns the database URL and the cutoff.
-func (f *flags) parse(cfg *config.Config, now time.Time) (url string, cutoff time.Time, err error) {
-	if url, err = cli.ParseDatabase("--database", f.database); err != nil {
-		return "", cutoff, err
-	}
-	url = cmp.Or(url, cfg.DatabaseURL)
+// parse validates the flags and the database's URL, and returns the cutoff.
+func (f *flags) parse(cfg *config.Config, url string, now time.Time) (cutoff time.Time, err error) {
 	cutoff, err = input.Start(f.olderThan, now)
 	switch {
 	case f.olderThan == "" || err != nil:
@@ -83,18 +79,22 @@ func (f *flags) parse(cfg *config.Config, now time.Time) (url string, cutoff tim
 		err = fmt.Errorf("nodes would write these rows again, because their journals keep %gh (GP_ARCHIVE); "+
 			"pass --older-than %gh or more", cfg.Archive.Hours(), (cfg.Archive + journalSlack).Hours())
 	}
-	return url, cutoff.UTC().Truncate(time.Second), err
+	return cutoff.UTC().Truncate(time.Second), err
 }
 
 // journalSlack allows for a journal that is a little late in deleting expired certificates.
 const journalSlack = time.Hour
 
-func run(ctx context.Context, env *cli.Env, f *flags) (err error) {
+func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err error) {
 	cfg, err := config.LoadWithoutRoster()
 	if err != nil {
 		return err
 	}
-	url, cutoff, err := f.parse(&cfg, time.Now())
+	url, err := cli.TargetDatabase(set, cfg.DatabaseURL)
+	if err != nil {
+		return err
+	}
+	cutoff, err := f.parse(&cfg, url, time.Now())
 	if err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
@@ -103,8 +103,15 @@ func run(ctx context.Context, env *cli.Env, f *flags) (err error) {
 		return fmt.Errorf("open database: %w", err)
 	}
 	defer func() { err = errors.Join(err, t.close()) }()
-	fmt.Fprintf(env.Stderr, "counting the rows before %s\n", input.FormatTime(cutoff))
-	p, err := t.plan(ctx, cutoff, f.network)
+	fmt.Fprintf(env.Stderr, "counting the rows before %s in %s\n", input.FormatTime(cutoff), config.RedactURL(url))
+	var expected string
+	if cli.IsSet("GP_NETWORK") {
+		expected = cfg.Network
+	}
+	p, err := t.plan(ctx, cutoff, f.network, expected)
+	if errors.Is(err, global.ErrUsage) {
+		return err
+	}
 	if grants.Denied(err) {
 		err = fmt.Errorf("%w; the owner must see every row: ALTER TABLE prices NO FORCE ROW LEVEL SECURITY", err)
 	}
@@ -138,8 +145,8 @@ func (p *plan) String() string {
 		return "nothing to delete\n"
 	}
 	var text strings.Builder
-	for _, n := range p.networks {
-		fmt.Fprintf(&text, "network %.64s: %s, from %s to %s\n", n.name, global.Plural(n.rows, "row"), n.first, n.last)
+	if p.rows > 0 {
+		fmt.Fprintf(&text, "network %.64s: %s, from %s to %s\n", p.network, global.Plural(p.rows, "row"), p.first, p.last)
 	}
 	if len(p.partitions) > 0 {
 		fmt.Fprintf(&text, "partitions to drop: %s\n", strings.Join(p.partitions, ", "))

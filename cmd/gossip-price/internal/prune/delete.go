@@ -57,21 +57,19 @@ func (d *deletion) run(ctx context.Context) error {
 		}
 		global.Wait(ctx, min(time.Since(began), 2*time.Second)) // lets the nodes catch up
 	}
-	for _, n := range d.plan.networks {
-		// Each batch starts where the last one ended, so that it doesn't scan the deleted rows again.
-		for from := "-infinity"; from != d.plan.cutoff; {
-			began := time.Now()
-			err := d.step(ctx, func(tx *sql.Tx) (rows int, err error) {
-				from, rows, err = d.deleteBatch(ctx, tx, n.name, from)
-				return rows, err
-			})
-			if code := pgError(err).Code; code == "23503" || code == "23001" { // foreign_key_violation, restrict_violation
-				return fmt.Errorf("delete rows: %w; delete the referencing rows first, or pass an earlier --older-than", err)
-			} else if err != nil {
-				return fmt.Errorf("delete rows: %w", err)
-			}
-			global.Wait(ctx, time.Since(began)) // leaves half the time to the nodes
+	// Each batch starts where the last one ended, so that it doesn't scan the deleted rows again.
+	for from := "-infinity"; d.plan.rows > 0 && from != d.plan.cutoff; {
+		began := time.Now()
+		err := d.step(ctx, func(tx *sql.Tx) (rows int, err error) {
+			from, rows, err = d.deleteBatch(ctx, tx, d.plan.network, from)
+			return rows, err
+		})
+		if code := pgError(err).Code; code == "23503" || code == "23001" { // foreign_key_violation, restrict_violation
+			return fmt.Errorf("delete rows: %w; delete the referencing rows first, or pass an earlier --older-than", err)
+		} else if err != nil {
+			return fmt.Errorf("delete rows: %w", err)
 		}
+		global.Wait(ctx, time.Since(began)) // leaves half the time to the nodes
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
 )
@@ -127,44 +128,56 @@ func (v *textValue) Scan(value any) error {
 
 // plan lists what is to be deleted.
 type plan struct {
-	cutoff     string // in the format of SQLite's round_time, which is compared as text
-	only       string // the network to prune; empty for all
-	rows       int
-	networks   []network
-	partitions []string // quoted names
-}
-
-type network struct {
-	name, first, last string
-	rows              int
+	cutoff      string // in the format of SQLite's round_time, which is compared as text
+	network     string
+	rows        int
+	first, last string   // the rounds of the oldest and the newest row
+	partitions  []string // quoted names
 }
 
 const (
-	countRows = `SELECT network, min(round_time), max(round_time), count(*) FROM prices
-		WHERE round_time < $1 AND $2 IN ('', network) GROUP BY network ORDER BY network LIMIT 5000`
+	countRows = "SELECT min(round_time), max(round_time), count(*) FROM prices WHERE round_time < $1 AND network = $2"
 	// oldPartitions lists the partitions whose upper bound is at or before $1. CASE keeps Postgres from parsing
-	// the bounds of other tables. With a network in $2, isShared must be able to read the partition.
+	// the bounds of other tables. isShared must be able to read the partition.
 	oldPartitions = `SELECT oid::regclass::text FROM pg_inherits JOIN pg_class ON oid = inhrelid
 		WHERE CASE WHEN inhparent = 'prices'::regclass AND pg_get_partkeydef(inhparent) = 'RANGE (round_time)'
 			THEN substring(pg_get_expr(relpartbound, oid) FROM 'TO \(''(.*)''\)')::timestamptz <= $1 END
-			AND ($2 = '' OR has_table_privilege(oid, 'SELECT')) ORDER BY 1`
+			AND has_table_privilege(oid, 'SELECT') ORDER BY 1`
 )
 
-// plan counts the rows before the cutoff, in all networks unless one is named.
-func (t *table) plan(ctx context.Context, cutoff time.Time, only string) (*plan, error) {
-	p := &plan{cutoff: cutoff.Format(consensus.TimeFormat), only: only}
-	return p, t.transact(ctx, func(tx *sql.Tx) error {
-		if t.postgres {
-			if err := p.findPartitions(ctx, tx); err != nil {
-				return err
-			}
+// plan counts a network's rows before the cutoff. If network is empty, it is the result of onlyNetwork.
+func (t *table) plan(ctx context.Context, cutoff time.Time, network, expected string) (*plan, error) {
+	p := &plan{cutoff: cutoff.Format(consensus.TimeFormat), network: network}
+	return p, t.transact(ctx, func(tx *sql.Tx) (err error) {
+		if network == "" {
+			p.network, err = onlyNetwork(ctx, tx, expected)
 		}
-		return eachRow(ctx, tx, func(_, values []string) {
-			n := network{name: values[0], first: values[1], last: values[2]}
-			_, _ = fmt.Sscan(values[3], &n.rows)
-			p.networks, p.rows = append(p.networks, n), p.rows+n.rows
-		}, countRows, p.cutoff, only)
+		if err == nil && t.postgres {
+			err = p.findPartitions(ctx, tx)
+		}
+		if err != nil {
+			return err
+		}
+		return tx.QueryRowContext(ctx, countRows, p.cutoff, p.network).Scan((*textValue)(&p.first), (*textValue)(&p.last), &p.rows)
 	})
+}
+
+// onlyNetwork returns the network of all rows, old and new, or "" for an empty table. expected is GP_NETWORK, or empty.
+// The error wraps global.ErrUsage if the user may mean another network.
+func onlyNetwork(ctx context.Context, tx *sql.Tx, expected string) (string, error) {
+	const query = "SELECT (SELECT min(network) FROM prices), (SELECT max(network) FROM prices)"
+	const fix = "add --network NAME to say which one to prune"
+	var first, last string
+	err := tx.QueryRowContext(ctx, query).Scan((*textValue)(&first), (*textValue)(&last))
+	switch {
+	case err != nil:
+		return "", err
+	case first != last:
+		return "", fmt.Errorf("%w: the table has several networks, including %.64q and %.64q; "+fix, global.ErrUsage, first, last)
+	case first != "" && expected != "" && first != expected:
+		return "", fmt.Errorf("%w: the table has the network %.64q, but GP_NETWORK is %q; "+fix, global.ErrUsage, first, expected)
+	}
+	return first, nil
 }
 
 // findPartitions lists the partitions that contain nothing but rows to delete.
@@ -177,7 +190,7 @@ func (p *plan) findPartitions(ctx context.Context, tx *sql.Tx) error {
 		return errors.New("this database user can't delete prices; pass the URL of the table's owner in --database")
 	}
 	var old []string
-	err := eachRow(ctx, tx, func(_, values []string) { old = append(old, values[0]) }, oldPartitions, p.cutoff, p.only)
+	err := eachRow(ctx, tx, func(_, values []string) { old = append(old, values[0]) }, oldPartitions, p.cutoff)
 	if err != nil {
 		return err
 	}
@@ -193,9 +206,7 @@ func (p *plan) findPartitions(ctx context.Context, tx *sql.Tx) error {
 
 // isShared reports whether a partition has rows of a network that is to be kept.
 func (p *plan) isShared(ctx context.Context, tx *sql.Tx, partition string) (shared bool, err error) {
-	if p.only != "" {
-		query := fmt.Sprintf("SELECT EXISTS (SELECT FROM %s WHERE network <> $1)", partition)
-		err = tx.QueryRowContext(ctx, query, p.only).Scan(&shared)
-	}
+	query := fmt.Sprintf("SELECT EXISTS (SELECT FROM %s WHERE network <> $1)", partition)
+	err = tx.QueryRowContext(ctx, query, p.network).Scan(&shared)
 	return shared, err
 }
