@@ -3,6 +3,8 @@
 package migrations_test
 
 import (
+	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,8 +12,10 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/migrations"
 	"github.com/gossip-price/gossip-price/migrations/grants"
 	"github.com/gossip-price/gossip-price/test/postgrestest"
+	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
 func audit(t *testing.T, address string) []string {
@@ -74,6 +78,50 @@ func TestAuditFindsUnsafeAccessAndSuggestsFixes(t *testing.T) {
 			}
 			storeRound(t, owner, node, time.Now().Truncate(time.Second))
 		})
+	}
+}
+
+func TestOwnersColumnsDoNotCaptureNamesInAudit(t *testing.T) {
+	t.Parallel()
+	owner, node := postgrestest.Start(t).NodeDatabase(t)
+	do(t, owner, "CREATE ROLE other; "+revokePublicCreate)
+	partitionByMonth(t, owner, node)
+	do(t, owner, "GRANT DELETE ON prices TO other; "+strings.Replace(newRow("'stray'"), "now()", "'2025-05-05'", 1))
+	want := audit(t, node)
+	if len(want) != 2 {
+		t.Fatalf("findings = %q, want one about the role and one about the month", want)
+	}
+	do(t, owner, storetest.AddAliasColumns(t))
+	if got := audit(t, node); !slices.Equal(got, want) {
+		t.Errorf("findings with the owner's columns = %q, want %q", got, want)
+	}
+}
+
+func TestDefaultPrivilegesLetOtherRolesOnlyRead(t *testing.T) {
+	t.Parallel()
+	owner, node := postgrestest.Start(t).NodeDatabase(t)
+	do(t, owner, "CREATE ROLE anon; ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO anon; "+revokePublicCreate)
+	migrate(t, owner, node)
+	if findings := audit(t, owner); len(findings) > 0 {
+		t.Errorf("findings = %q, want none", findings)
+	}
+	if got := queryValue(t, owner, "SELECT has_table_privilege('anon', 'prices', 'SELECT')"); got != "t" {
+		t.Errorf("anon may read prices: got %s, want t", got)
+	}
+
+	do(t, owner, "GRANT DELETE ON prices TO anon") // the owner's own choice
+	upToDate(t, owner, node)
+}
+
+// Roles belong to the whole server, and every role can read a table that is granted to PUBLIC.
+func TestReadersPasswordIsNotReset(t *testing.T) {
+	t.Parallel()
+	owner, node := postgrestest.Start(t).NodeDatabase(t)
+	apply(t, owner)
+	do(t, owner, "GRANT SELECT ON prices TO PUBLIC; CREATE ROLE "+user(t, node)+" LOGIN PASSWORD 'theirs'")
+	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, NodeURL: node})
+	if !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "not reset") {
+		t.Errorf("Run = %v, want ErrUnfit saying that the password was not reset", err)
 	}
 }
 

@@ -62,9 +62,9 @@ func (m *migration) fillGaps(ctx context.Context, t *pricesTable) error {
 
 // findGaps returns the table's gaps, oldest first.
 func (m *migration) findGaps(ctx context.Context, t *pricesTable) ([]gap, error) {
-	query := `SELECT low::text, high::text, child,
-			EXISTS (SELECT FROM ` + t.defaultPartition + ` stray WHERE round_time >= gaps.low AND round_time < gaps.high),
-			high <= now()
+	query := `SELECT gaps.low::text, gaps.high::text, gaps.child,
+			EXISTS (SELECT FROM ` + t.defaultPartition + ` stray WHERE stray.round_time >= gaps.low AND stray.round_time < gaps.high),
+			gaps.high <= now()
 		FROM (` + partitions.Gaps("'prices'::regclass") + `) gaps
 		ORDER BY gaps.low`
 	fields := func(g *gap) []any { return []any{&g.low, &g.high, &g.partition, &g.hasRows, &g.isPast} }

@@ -56,7 +56,8 @@ type Options struct {
 
 // Run migrates the database at o.DatabaseURL, which must connect as the owner of the tables. If o.NodeURL is
 // not empty, Run also creates or repairs the role it names (see package grants). Any other node roles are
-// granted the table and column privileges they are missing.
+// granted the table and column privileges they are missing. Of the default privileges for new tables, other roles
+// keep only SELECT.
 //
 // Run uses a single transaction and returns the SQL statements it executed, with passwords redacted. It
 // returns none if the database is up to date. Concurrent migrations are safe: one runs while the others wait
@@ -64,7 +65,7 @@ type Options struct {
 // queue behind it.
 //
 // Run fails instead of creating anything in schema.hcl that would alter, lose or duplicate the nodes' rows. It only warns,
-// through o.OnNote, if the object is safe for some networks, such as a check that limits the price, or if the database
+// through o.OnNote, if the object is meant to reject rows, such as a check that limits the price, or if the database
 // has it already.
 //
 // Comments, vacuum settings and non-unique indexes on an existing prices table are optional, and follow the commit. A
@@ -176,6 +177,11 @@ func (m *migration) start(
 	m.warnAboutFile()
 	if m.dry && m.addsColumns {
 		return nil
+	}
+	if m.createsPrices {
+		if err := m.revokeDefaultWrites(ctx); err != nil {
+			return err
+		}
 	}
 	if o.NodeURL != "" {
 		nodes.OnCreate = m.noteNewRole

@@ -364,9 +364,9 @@ func roleUnrelated(t *testing.T, owner, node string) {
 
 // roleAllOrNothing checks that the schema changes are rolled back if the role can't be made safe.
 func roleAllOrNothing(t *testing.T, owner, node string) {
-	do(t, owner, "ALTER DEFAULT PRIVILEGES GRANT DELETE ON TABLES TO PUBLIC")
-	if _, err := migrations.Apply(t.Context(), owner, node); !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "DELETE on prices via PUBLIC") {
-		t.Fatalf("Apply = %v, want ErrUnfit about DELETE via PUBLIC", err)
+	do(t, owner, "GRANT CREATE ON DATABASE "+queryValue(t, owner, "SELECT current_database()")+" TO PUBLIC")
+	if _, err := migrations.Apply(t.Context(), owner, node); !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "database via PUBLIC") {
+		t.Fatalf("Apply = %v, want ErrUnfit about CREATE via PUBLIC", err)
 	}
 	if n := queryValue(t, owner, "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'"); n != "0" {
 		t.Errorf("%s tables were created, want 0", n)

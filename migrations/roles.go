@@ -62,3 +62,20 @@ func (m *migration) grantToNodes(ctx context.Context) error {
 	}
 	return m.runAll(ctx, statements...)
 }
+
+// defaultWrites generates the statements that leave other roles at most SELECT on the two tables.
+const defaultWrites = `SELECT format('REVOKE %s ON TABLE %s.%I FROM %s', string_agg(privilege_type, ', ' ORDER BY privilege_type),
+	relnamespace::regnamespace, relname, coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+FROM pg_class, aclexplode(relacl)
+WHERE pg_class.oid IN ('prices'::regclass, 'price_store'::regclass) AND grantee <> relowner AND privilege_type <> 'SELECT'
+GROUP BY relnamespace, relname, grantee ORDER BY 1`
+
+// revokeDefaultWrites takes back the write access that default privileges have given other roles to the new tables.
+// Some providers give it to the role of their public HTTP API, through which anyone could delete prices.
+func (m *migration) revokeDefaultWrites(ctx context.Context) error {
+	statements, err := sqlrows.Strings(ctx, m.tx, defaultWrites)
+	if err != nil {
+		return fmt.Errorf("read privileges on the new tables: %w", err)
+	}
+	return m.runAll(ctx, statements...)
+}

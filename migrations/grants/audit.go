@@ -49,10 +49,10 @@ func Audit(ctx context.Context, databaseURL string) (findings []string, err erro
 // gapsQuery reports the months without a partition that have rows, or that writers should have added one for by now.
 // It checks the outcome, so it covers every cause.
 const gapsQuery = `SELECT format('table prices has no partition for %%s; as the owner, run: gossip-price migrate --partition',
-	string_agg(DISTINCT to_char(low, 'YYYY-MM'), ', '))
+	string_agg(DISTINCT to_char(gaps.low, 'YYYY-MM'), ', '))
 FROM (%s) gaps
-WHERE (SELECT min(round_time) FROM prices WHERE round_time >= low AND round_time < high) IS NOT NULL
-	OR high > now() AND low < now() + '1 month' AND to_regproc('prices_add_partitions') IS NOT NULL
+WHERE (SELECT min(prices.round_time) FROM prices WHERE prices.round_time >= gaps.low AND prices.round_time < gaps.high) IS NOT NULL
+	OR gaps.high > now() AND gaps.low < now() + '1 month' AND to_regproc('prices_add_partitions') IS NOT NULL
 HAVING count(*) > 0`
 
 // auditQuery has one branch per kind of finding. Its relations are the two tables, and everything through which

@@ -145,9 +145,10 @@ func (r *Role) ensureLogin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if slices.Contains(missing, "SELECT on prices") { // not our role; it may serve another database's nodes
-		return fmt.Errorf("%w: role %s exists and its login failed; its password was not reset because it has "+
-			"no access to these tables and may be in use elsewhere; use its current password or choose another "+
+	// Any other role may be a reader's, or serve another database's nodes.
+	if isNode := !slices.Contains(missing, "SELECT on prices") && !slices.Contains(missing, "INSERT (id) on prices"); !isNode {
+		return fmt.Errorf("%w: role %s exists and its login failed; its password was not reset because it isn't "+
+			"a node's role in this database and may be in use elsewhere; use its current password or choose another "+
 			"user: %w", ErrUnfit, r.name, loginErr)
 	}
 	if r.verifier == "" { // certificate authentication is configured in pg_hba.conf
