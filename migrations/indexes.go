@@ -34,7 +34,6 @@ type index struct {
 	definition string // what follows the table's name in CREATE INDEX
 	where      string // the WHERE clause that ends the definition, if any
 	place      string // where schema.hcl defines it
-	harm       error  // why it must not be built
 }
 
 func (i index) createSQL() string {
@@ -74,6 +73,9 @@ func (m *migration) missingIndexes(ctx context.Context, driver migrate.Driver) (
 			kept = append(kept, i)
 			continue
 		}
+		if err := m.admit(i); err != nil {
+			return nil, err
+		}
 		add := &schema.ModifyTable{T: prices, Changes: []schema.Change{&schema.AddIndex{I: i}}}
 		statements, err := render(ctx, driver, []schema.Change{add})
 		if err != nil {
@@ -84,9 +86,7 @@ func (m *migration) missingIndexes(ctx context.Context, driver migrate.Driver) (
 		if predicate := schemafile.Attribute[*postgres.IndexPredicate](i.Attrs); predicate != nil {
 			where = strings.TrimRightFunc(" WHERE "+predicate.P, unicode.IsSpace)
 		}
-		missing = append(missing, index{
-			name: i.Name, table: table, definition: definition, where: where, place: m.file.Describe(i), harm: m.admitOptional(i),
-		})
+		missing = append(missing, index{name: i.Name, table: table, definition: definition, where: where, place: m.file.Describe(i)})
 	}
 	prices.Indexes = kept
 	return missing, nil
@@ -95,9 +95,6 @@ func (m *migration) missingIndexes(ctx context.Context, driver migrate.Driver) (
 // addIndex builds an index, or warns if that would block inserts on a large table. Postgres can't index a partitioned
 // table concurrently, but its CREATE INDEX adopts the indexes that the partitions already have.
 func (o *optional) addIndex(ctx context.Context, i index) (added bool, err error) {
-	if i.harm != nil {
-		return false, i.harm
-	}
 	var work indexWork
 	var noSession string // why a concurrent build is impossible
 	err = o.step(ctx, func(ctx context.Context) (err error) {

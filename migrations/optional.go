@@ -136,7 +136,7 @@ func (o *optional) addIndexes(ctx context.Context) error {
 
 // indexRemedy returns advice to append to a failed build. It suggests a retry only if one can succeed.
 func indexRemedy(i index, err error) string {
-	if i.harm != nil || grants.Denied(err) { // the error has its own
+	if grants.Denied(err) { // the error has its own
 		return ""
 	}
 	switch failure, is := errors.AsType[*pgconn.PgError](err); {

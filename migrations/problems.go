@@ -17,7 +17,6 @@ import (
 //
 //	the object                     harmful                                   risky
 //	must be created                the migration fails                       it is created, with a warning
-//	is an index that is optional   only that index fails                     it is built, with a warning
 //	differs from the database      a warning, without the SQL to apply it    a warning, and the SQL
 //	is in the database already     a warning at every run                    no warning
 //
@@ -27,45 +26,23 @@ import (
 // risky problems, and fails if any of them is harmful. A harmful problem stays in m.problems, for warnAboutFile.
 func (m *migration) admit(objects ...any) error {
 	var harms []string
+	var remaining []review.Problem
 	for _, p := range m.problems {
-		if p.Severity == review.Harmful && slices.Contains(objects, p.Object) {
-			harms = append(harms, p.Text)
+		switch {
+		case !slices.Contains(objects, p.Object):
+			remaining = append(remaining, p)
+		case p.Severity == review.Harmful:
+			harms, remaining = append(harms, p.Text), append(remaining, p)
+		default:
+			m.note(p.Text)
 		}
 	}
-	for _, text := range m.takeProblems(review.Risky, objects...) {
-		m.note(text)
-	}
+	m.problems = remaining
 	if len(harms) == 0 {
 		return nil
 	}
 	return m.file.Explain(fmt.Errorf("nothing was changed; correct schema.hcl, rebuild, and run migrate again:\n%s",
 		strings.Join(harms, "\n")))
-}
-
-// admitOptional is like admit, for an index that the migration can skip. The caller reports the harm, so its problems
-// don't stay in m.problems.
-func (m *migration) admitOptional(index *schema.Index) (harm error) {
-	for _, text := range m.takeProblems(review.Risky, index) {
-		m.note(text)
-	}
-	for _, text := range m.takeProblems(review.Harmful, index) {
-		harm = errors.Join(harm, errors.New(text))
-	}
-	return harm
-}
-
-// takeProblems removes the objects' problems of one severity, so that none is reported twice, and returns their texts.
-func (m *migration) takeProblems(severity review.Severity, objects ...any) (texts []string) {
-	var others []review.Problem
-	for _, p := range m.problems {
-		if p.Severity == severity && slices.Contains(objects, p.Object) {
-			texts = append(texts, p.Text)
-		} else {
-			others = append(others, p)
-		}
-	}
-	m.problems = others
-	return texts
 }
 
 // harmful reports whether an object of schema.hcl would alter, lose or duplicate rows.

@@ -35,6 +35,10 @@ func newUnique(columns string) edit {
 	return edit{inPrices: `unique "mine" { # here;columns = [` + columns + "];}"}
 }
 
+func newIndex(definition string) edit {
+	return edit{inPrices: `index "mine" { # here;` + definition + ";}"}
+}
+
 func newKey(columns string) edit {
 	return edit{from: "primary_key {; columns = [column.id]", to: "primary_key { # here; columns = [" + columns + "]"}
 }
@@ -79,9 +83,39 @@ func harmfulAdditions() []harmfulEdit {
 		},
 		{fillAfter(spreadColumn, "bps", "coalesce(NEW.spread, 0)"), "spread…sorts after"},
 		{fillAfter(`column "gap" {;type = numeric;as = "highest - lowest";}`, "gap_bps", "coalesce(gap, 0)"), "generated column gap"},
+		{newCheck("price / (highest - lowest) > 10"), "division by zero"},
+		{newCheck("highest = lowest OR (highest - price) / (price - lowest) < 10"), "division by zero"},
+		{newCheck("price / (observers - 7) <> 0"), "division by zero"},
+		{newCheck("1 / extract(epoch FROM lastsigned_time - round_time) > 0"), "division by zero"},
+		{newCheck("sqrt(2 - price) > 0"), "square root"},
+		{newCheck("price::int >= 0"), "out of range"},
+		{newCheck("lowest < highest"), "all members…lowest = price = highest"},
+		{newColumn(`type = int;fill = sql("CASE pair WHEN 'ETH-USD' THEN 1 END")`), "null"},
+		{newColumn(`type = int;fill = sql("CASE WHEN price < 100000 THEN 1 END")`), "null"},
+		{newColumn(`type = int;fill = sql("price * 100")`), "out of range"},
+		{newColumn(`type = numeric(3, 2);fill = sql("price")`), "overflow"},
+		{newColumn(`type = numeric;fill = sql("1 / round(price, 2)")`), "division by zero"},
+		{newColumn(`type = varchar(8);fill = sql("network")`), "too long"},
+		{newColumn(`type = text;fill = sql("(SELECT jsonb_array_elements(sign_data) ->> 'signer')")`), "more than one row"},
+		{newColumn(`type = text;default = sql("current_setting('app.region')")`), "app.region"},
+		{newColumn(`type = smallint;identity {;generated = ALWAYS;}`), "run out…bigint"},
+		{newColumn(`type = int;identity {;generated = ALWAYS;}`), "run out…bigint"},
+		{newIndex(`on {;expr = "price / (highest - lowest)";}`), "division by zero"},
+		{newIndex(`on {;expr = "id::int";}`), "invalid input syntax"},
+		{newIndex(`columns = [column.round_time];where = "piar = 'ETH-USD'"`), "piar"},
+		{newIndex(`columns = [column.sign_data]`), "signatures…GIN"},
+		{newIndex(`columns = [column.pair];include = [column.sign_data]`), "signatures…GIN"},
+		{newIndex(`unique = true;columns = [column.price];where = "pair = 'XAU-USD'"`), "lost"},
+		{newIndex(`unique = true;on {;column = column.network;};on {;column = column.round_time;};on {;expr = "left(pair, 3)";}`), "lost"},
+		{newUnique("column.round_time"), "lost…column.id"},
+		{newUnique("column.network, column.round_time"), "lost…column.id"},
+		{newUnique("column.pair, column.round_time"), "lost…column.id"},
+		{newUnique("column.network, column.round_time, column.price"), "lost…column.id"},
+		{newUnique("column.network, column.pair, column.observed_time"), "lost…column.id"},
+		{newUnique("column.proof"), "lost…column.id"},
 		{newUnique("column.pair"), "lost…column.id"},
 		{newUnique("column.created_time"), "lost…column.id"},
-		{edit{inPrices: `index "mine" { # here;unique = true;on {;expr = "date_trunc('hour', round_time AT TIME ZONE 'UTC')";};}`}, "lost"},
+		{newIndex(`unique = true;on {;expr = "date_trunc('hour', round_time AT TIME ZONE 'UTC')";}`), "lost"},
 	}
 }
 
@@ -91,6 +125,9 @@ func harmfulChanges() []harmfulEdit {
 		{retype("price", "numeric", "double_precision"), "type = numeric"},
 		{retype("lowest", "numeric", "bigint"), "type = numeric"},
 		{retype("pair", "text", "char(20)"), "type = text"},
+		{retype("price", "numeric", "numeric(30, 18)"), "type = numeric"},
+		{retype("pair", "text", "varchar(10)"), "type = text"},
+		{retype("network", "text", "varchar(20)"), "type = text"},
 		{retype("id", "text", "varchar(64)"), "type = text"},
 		{retype("id", "text", "uuid"), "type = text"},
 		{retype("observed_time", "timestamptz(3)", "timestamptz(0)"), "type = timestamptz"},
@@ -118,6 +155,7 @@ func TestHarmfulEditNeverCreatesATable(t *testing.T) {
 	for _, e := range []harmfulEdit{
 		{edit{from: `column "observers" {`, to: `column "witnesses" {;default = 0`}, "no column observers"},
 		{edit{from: "primary_key {; columns = [column.id]; }"}, "no primary key"},
+		{edit{inPrices: "partition {;type = RANGE;columns = [column.round_time];}"}, "partition block…--partition"},
 		{edit{from: `table "price_store"`, to: `table "store"`}, "price_store"},
 	} {
 		schema, _ := e.apply(t)
@@ -186,47 +224,46 @@ func TestHarmThatIsAlreadyAppliedOnlyWarns(t *testing.T) {
 	}
 }
 
-// These edits work, for every network or for some. The latter are risky, and get one warning when they are applied.
+// These edits work. Those that the owner should think about again get one warning when they are applied.
 func TestWorkableEditIsApplied(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	row := storetest.NewNetwork(t, "n", 3, 3).Certify(t, 1_763_800_200, 1).Row("n", "ETH-USD")
 	for e, risks := range map[edit]int{
-		retype("price", "numeric", "numeric(38, 18)"):                                                      0,
-		retype("id", "text", "char(66)"):                                                                   0,
-		retype("pair", "text", `sql("text COLLATE \"C\"")`):                                                0,
-		retype("observers", "integer", "smallint"):                                                         0,
-		retype("lastsigned_time", "timestamptz(3)", "timestamptz(0)"):                                      0,
-		createdTime(`default = sql("clock_timestamp()")`):                                                  0,
-		newColumn(`type = numeric;fill = sql("NEW.highest - new_row.lowest")`):                             0,
-		newColumn(`type = int;fill = sql("price * 100")`):                                                  0,
-		newColumn(`type = bigint;fill = sql("(SELECT count(*) FROM price_store)")`):                        1,
-		newColumn(`type = bigint;identity {;generated = ALWAYS;}`):                                         0,
-		newColumn(`type = text;default = "now"`):                                                           0,
-		newUnique("column.network, column.pair, column.round_time"):                                        0,
-		newKey("column.id, column.round_time"):                                                             0,
-		retype("pair", "text", "varchar(10)"):                                                              1,
-		newColumn(`type = text;default = "gen_random_uuid()"`):                                             1,
-		newColumn(`type = int;fill = sql("CASE pair WHEN 'ETH-USD' THEN 1 END")`):                          1,
-		newColumn(`type = numeric(3, 2);fill = sql("price")`):                                              1,
-		newColumn(`type = varchar(8);fill = sql("network")`):                                               1,
-		newColumn(`type = smallint;identity {;generated = ALWAYS;}`):                                       1,
-		retype("network", "text", "varchar(10)"):                                                           1,
-		newCheck("round_time < '2026-01-01'"):                                                              1,
-		newCheck("strpos(sign_data::text, first_signer) > 0"):                                              0,
-		newCheck("pair = 'ETH-USD'"):                                                                       1,
-		newCheck("price < 10000"):                                                                          1,
-		newCheck("price BETWEEN 0.9 AND 1.1 AND lowest > 0.99"):                                            1,
-		newCheck("sqrt(2 - price) > 0"):                                                                    1,
-		newColumn(`type = numeric;fill = sql("coalesce(mine, price)")`):                                    0,
-		fillAfter(`column "year" {;type = int;fill = sql("1");}`, "age", "extract(year FROM now())"):       0,
-		fillAfter(spreadColumn, "bps", "COALESCE(spread, HIGHEST-LOWEST)"):                                 1,
-		fillAfter(spreadColumn, "bps", "CASE WHEN spread IS NULL THEN (highest - lowest) ELSE spread END"): 1,
+		retype("price", "numeric", "numeric(38, 18)"):                                                                                      0,
+		retype("id", "text", "char(66)"):                                                                                                   0,
+		retype("pair", "text", `sql("text COLLATE \"C\"")`):                                                                                0,
+		retype("observers", "integer", "smallint"):                                                                                         0,
+		retype("lastsigned_time", "timestamptz(3)", "timestamptz(0)"):                                                                      0,
+		createdTime(`default = sql("clock_timestamp()")`):                                                                                  0,
+		newColumn(`type = numeric;fill = sql("NEW.highest - new_row.lowest")`):                                                             0,
+		newColumn(`type = bigint;fill = sql("price * 1e8")`):                                                                               0,
+		newColumn(`type = numeric;null = true;as = "price / nullif(highest - lowest, 0)"`):                                                 0,
+		newCheck("lowest <= price AND price <= highest"):                                                                                   0,
+		newCheck("observed_time BETWEEN round_time AND lastsigned_time"):                                                                   0,
+		newIndex(`type = GIN;columns = [column.sign_data]`):                                                                                0,
+		newIndex(`unique = true;on {;expr = "upper(id)";};where = "pair = 'ETH-USD'"`):                                                     0,
+		{inPrices: `column "pinned" {;type = bool;default = false;};index "a" {;unique = true;columns = [column.pair];where = "pinned";}`}: 0,
+		newColumn(`type = bigint;fill = sql("(SELECT count(*) FROM price_store)")`):                                                        1,
+		newColumn(`type = bigint;identity {;generated = ALWAYS;}`):                                                                         0,
+		newColumn(`type = text;default = "now"`):                                                                                           0,
+		newUnique("column.network, column.pair, column.round_time"):                                                                        0,
+		newKey("column.id, column.round_time"):                                                                                             0,
+		newColumn(`type = text;default = "gen_random_uuid()"`):                                                                             1,
+		newCheck("round_time < '2026-01-01'"):                                                                                              1,
+		newCheck("strpos(sign_data::text, first_signer) > 0"):                                                                              0,
+		newCheck("pair = 'ETH-USD'"):                                                                                                       1,
+		newCheck("price < 10000"):                                                                                                          1,
+		newCheck("price BETWEEN 0.9 AND 1.1 AND lowest > 0.99"):                                                                            1,
+		newCheck("highest - lowest < price / 10"):                                                                                          1,
+		newColumn(`type = numeric;fill = sql("coalesce(mine, price)")`):                                                                    0,
+		fillAfter(`column "year" {;type = int;fill = sql("1");}`, "age", "extract(year FROM now())"):                                       0,
+		fillAfter(spreadColumn, "bps", "COALESCE(spread, HIGHEST-LOWEST)"):                                                                 1,
+		fillAfter(spreadColumn, "bps", "CASE WHEN spread IS NULL THEN (highest - lowest) ELSE spread END"):                                 1,
 		fillAfter(`column "mid" {;type = numeric(20, 8);fill = sql("(highest + lowest) / 2");}`,
 			"gap", "price - coalesce(mid, (lowest + highest) / 2)"): 1,
 		{inPrices: spreadColumn + `;column "info" { # here;type = json;fill = sql("to_json(coalesce(spread, highest - lowest))");}`}: 1,
-		newCheck("price < 2"):          1,
-		newUnique("column.round_time"): 1,
+		newCheck("price < 2"): 1,
 	} {
 		o := migrations.Options{DatabaseURL: server.Database(t)}
 		schema, line := e.apply(t)
@@ -321,12 +358,10 @@ func TestInvalidIndexAdvisesNoRetry(t *testing.T) {
 	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
 	apply(t, o.DatabaseURL)
 	for _, definition := range []string{
-		`columns = [column.round_time];where = "piar = 'ETH-USD'"`,
 		`columns = [column.round_time];where = "round_time > now()"`,
-		`on {;expr = "id::int";}`,
 		`columns = [column.pair];type = GIN`,
 	} {
-		schema, line := edit{inPrices: `index "mine" { # here;` + definition + ";}"}.apply(t)
+		schema, line := newIndex(definition).apply(t)
 		_, err := migrations.RunSchema(t.Context(), o, schema)
 		if !errors.Is(err, migrations.ErrIndexUnfinished) || !strings.Contains(err.Error(), line) || strings.Contains(err.Error(), "again") {
 			t.Errorf("%s: got %v, want only an unfinished index, with %s and no advice to retry", definition, err, line)
@@ -411,51 +446,55 @@ func TestFillOfExistingColumnIsReviewed(t *testing.T) {
 	schema, _ = newColumn(`type = bigint;fill = sql("price * 1e8")`).apply(t)
 	runSchema(t, o, schema)
 	_, warnings := runSchema(t, o, strings.Replace(schema, "1e8", "1e18", 1))
-	if len(warnings) != 2 || !message.Mentions(warnings[0], line+"…out of range") {
-		t.Errorf("a changed fill: warned %q, want the overflow and then the SQL", warnings)
+	if len(warnings) != 1 || !message.Mentions(warnings[0], line+"…out of range") || strings.Contains(warnings[0], "CREATE") {
+		t.Errorf("a changed fill: warned %q, want the overflow, and no SQL that applies it", warnings)
 	}
 }
 
-// The samples can't know the user's pairs, or the settings of the nodes' role.
-func TestEditThatDependsOnTheNetworkIsNeverRefused(t *testing.T) {
+// A network may have only the pairs and prices that these edits work for, but it would lose the first other one.
+func TestOwnersTypesAndFunctionsMustAcceptEveryRow(t *testing.T) {
 	t.Parallel()
-	server := postgrestest.Start(t)
-	for _, e := range []edit{
-		newColumn(`type = sql("ours");fill = sql("pair::ours")`),
-		newColumn(`type = sql("ours");fill = sql("first_signer::ours")`),
-		newColumn(`type = int;fill = sql("CASE WHEN price < 10000 THEN 1 END")`),
-		{inPrices: `column "base" {;type = text;fill = sql("pair");};column "mine" { # here;type = sql("ours");fill = sql("base::ours");}`},
-		newColumn(`type = int;fill = sql("rank_of(price)")`),
-		newColumn(`type = text;default = sql("current_setting('app.region')")`),
-		{inPrices: `column "who" {;type = text;default = sql("current_user");};check "mine" { # here;expr = "who <> 'postgres'";}`},
+	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
+	do(t, o.DatabaseURL, `CREATE TYPE ours AS ENUM ('ETH-USD');
+		CREATE FUNCTION rank_of(numeric) RETURNS int LANGUAGE plpgsql AS $$ BEGIN RAISE 'unknown'; END $$`)
+	for _, e := range []harmfulEdit{
+		{newColumn(`type = sql("ours");fill = sql("pair::ours")`), "enum ours"},
+		{newColumn(`type = int;fill = sql("rank_of(price)")`), "unknown"},
+		{newCheck("rank_of(price) > 0"), "unknown"},
 	} {
-		o := migrations.Options{DatabaseURL: server.Database(t)}
-		do(t, o.DatabaseURL, `CREATE TYPE ours AS ENUM ('A-B');
-			CREATE FUNCTION rank_of(numeric) RETURNS int LANGUAGE plpgsql AS $$ BEGIN RAISE 'unknown'; END $$`)
 		schema, line := e.apply(t)
-		if _, warnings := runSchema(t, o, schema); len(warnings) != 1 || !strings.Contains(warnings[0], line) {
-			t.Errorf("%+v: warned %q, want one warning with %s", e, warnings, line)
+		if _, err := migrations.RunSchema(t.Context(), o, schema); !message.Mentions(fmt.Sprint(err), line+"…"+e.want) {
+			t.Errorf("%+v: got %v, want %s %s", e.edit, err, line, e.want)
 		}
-		wantSettled(t, o.DatabaseURL, schema)
 	}
 }
 
 // This is the example at the top of internal/review/columns.go.
-func TestColumnInheritsWhatIsKnownAboutItsInputs(t *testing.T) {
+func TestOnlyTheColumnAtFaultIsReported(t *testing.T) {
 	t.Parallel()
-	const base = `column "base" {;type = text;fill = sql("split_part(pair, '-', 1)");}`
-	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
-
-	// ratio is harmful, so score can't be tested.
-	schema, _ := fillAfter(`column "ratio" {;type = numeric;fill = sql("price / (highest - lowest)");}`, "score", "ratio * 2").apply(t)
-	_, err := migrations.RunSchema(t.Context(), o, schema)
-	if said := fmt.Sprint(err); !message.Mentions(said, "ratio…division by zero") || strings.Contains(said, "score") {
-		t.Errorf("got %v, want an error about ratio alone", err)
+	const inputs = `column "base" {;type = text;fill = sql("split_part(pair, '-', 1)");}
+		column "rank" {;type = int;fill = sql("CASE base WHEN 'ETH' THEN 1 END");}`
+	schema, _ := fillAfter(inputs, "score", "rank * 2").apply(t)
+	_, err := migrations.RunSchema(t.Context(), migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}, schema)
+	if said := fmt.Sprint(err); !message.Mentions(said, "rank…null") || strings.Contains(said, "score") || strings.Contains(said, "base") {
+		t.Errorf("got %v, want an error about rank alone", err)
 	}
+}
 
-	// base is network-specific, so the null in rank is only risky.
-	schema, line := fillAfter(base, "rank", "CASE base WHEN 'ETH' THEN 1 END").apply(t)
-	if _, warnings := runSchema(t, o, schema); len(warnings) != 1 || !message.Mentions(warnings[0], line+"…null") {
-		t.Errorf("warned %q, want one warning about a null, with %s", warnings, line)
+// The samples have no values for these columns, whose names include those of functions and types, such as round and text.
+func TestOwnersColumnsDoNotHideHarmfulEdits(t *testing.T) {
+	t.Parallel()
+	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
+	apply(t, o.DatabaseURL)
+	do(t, o.DatabaseURL, storetest.AddAliasColumns(t))
+	for _, e := range []harmfulEdit{
+		{newColumn(`type = numeric;fill = sql("round(price / (highest - lowest))")`), "division by zero"},
+		{newCheck("pair::text::int > 0"), "invalid input syntax"},
+		{newUnique("column.round_time"), "lost"},
+	} {
+		schema, line := e.apply(t)
+		if _, err := migrations.RunSchema(t.Context(), o, schema); !message.Mentions(fmt.Sprint(err), line+"…"+e.want) {
+			t.Errorf("%+v: got %v, want %s %s", e.edit, err, line, e.want)
+		}
 	}
 }

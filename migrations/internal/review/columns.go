@@ -1,23 +1,16 @@
 package review
 
-// This file checks the columns by simulating the insert of a few sample rows, which have prices of ETH-USD, SOL-USD and
-// BTC-USD. Like Postgres, it starts with the values that a node sends, and then evaluates each column's formula: first
-// the defaults, then the fills in the order of their columns' names, and last the generation expressions.
-//
-// A problem is Harmful if every network would have it, and migrate then rejects the edit. It is Risky if the owner's
-// network may not have it, and migrate then only warns. For example, the owner adds four columns with these fills:
+// This file checks the columns by simulating the insert of the samples. Like Postgres, it starts with the values that a
+// node sends, and then evaluates each column's formula: first the defaults, then the fills in the order of their columns'
+// names, and last the generation expressions. For example, the owner adds three columns with these fills:
 //
 //	base    split_part(pair, '-', 1)
 //	rank    CASE base WHEN 'ETH' THEN 1 END
-//	ratio   price / (highest - lowest)
-//	score   ratio * 2
+//	score   rank * 2
 //
-//   - base works, so the samples get its values for later formulas to use. The owner may have other pairs than the
-//     samples, so base is marked as network-specific.
-//   - rank is null for SOL-USD, which would fail the insert. But it uses a network-specific column, and a network with
-//     only ETH-USD would be fine. So rank is Risky.
-//   - ratio divides by zero for a sample in which all members observed 3192.43. That happens in any network, so ratio is
-//     Harmful. The samples get no value for it, so it is marked as unsampled, as rank was.
+//   - base works, so the samples get its values for later formulas to use.
+//   - rank is null for BTC-USD, which would fail the insert, so it is harmful. The samples get no value for it, so it is
+//     marked as unsampled.
 //   - score uses an unsampled column, so it can't be tested, and gets no problem of its own. It is unsampled in turn.
 //
 // A column is also unsampled if the file doesn't have it, if only newer nodes send it, if it is an identity column, or if
@@ -143,14 +136,13 @@ func (r *review) checkGenerated(c column) {
 	if c.writtenByNodes && rejectsValues {
 		r.report(Harmful, c.Column, "can't be generated, because nodes write it; add a column with another name instead")
 	}
-	if identity != nil && c.sqlType == "smallint" {
-		r.report(Risky, c.Column, "runs out of values after 32,767 inserts, and then no row can be stored; use type = bigint")
+	if identity != nil && c.sqlType != "bigint" { // every node's attempt to insert a price uses up a value
+		r.report(Harmful, c.Column, "would run out of values, and then no row could be stored; use type = bigint")
 	}
 }
 
 // checkType checks that a column's type exists, and that it preserves what nodes write. For example, numeric(20, 2)
-// would round ordinary prices, which is harmful. varchar(10) holds ordinary pairs but not the longest, which is risky.
-// It returns whether the simulation can cast values to the type.
+// would round prices, and varchar(10) can't hold every pair. It returns whether the simulation can cast values to the type.
 func (r *review) checkType(ctx context.Context, c column) (usable bool) {
 	if c.sqlType == c.nodeType {
 		return true
@@ -169,27 +161,21 @@ func (r *review) checkType(ctx context.Context, c column) (usable bool) {
 	if !c.inNodeRows { // there are no values to preserve
 		return true
 	}
-	if r.typeAlters(ctx, c, ordinarySamples) {
+	if r.typeAlters(ctx, c) {
 		r.report(Harmful, c.Column, "has the type %s, which alters or rejects what nodes write; use type = %s, "+
 			"and convert the value in a view or in a column of your own", c.sqlType, c.nodeType)
 		return false
-	}
-	if r.typeAlters(ctx, c, largestSamples) {
-		r.report(Risky, c.Column, "has the type %s, which is too small for some values that nodes can write; "+
-			"unless you are sure of your network's values, use type = %s", c.sqlType, c.nodeType)
 	}
 	return true
 }
 
 // typeAlters reports whether a column's type is of another category than nodes expect, or changes or rejects the value
 // of a sample on its way into the column and back.
-func (r *review) typeAlters(ctx context.Context, c column, samples string) bool {
+func (r *review) typeAlters(ctx context.Context, c column) bool {
 	sameCategory := typeCategory(c.sqlType) + " = " + typeCategory(c.nodeType)
 	// Unlike a cast to text, concat keeps the padding of char(n).
 	sameValue := fmt.Sprintf("concat(%s::%s)::%s = %[1]s", c.sqlName, c.sqlType, c.nodeType)
-	// This leaves out the sample with the default network's name and the price of BTC. Not every network needs room for
-	// those, so a type that is too small only for them must not count as harmful.
-	from := sampleRows(samples) + " prices WHERE network <> 'gossip-price'"
+	from := sampleRows(validSamples+" UNION ALL "+highestSample) + " prices"
 	preserved := r.query(ctx, "SELECT "+sameCategory+" AND bool_and("+sameValue+") FROM "+from)
 	return preserved.outcome == isFalse || preserved.outcome == failed
 }
@@ -280,9 +266,6 @@ func (r *review) applyFormula(ctx context.Context, all []column, c column, f for
 			"if it uses a table or a sequence, grant their roles access", f.kind)
 	}
 	works := r.checkFormula(ctx, c, f)
-	if r.dependsOnNetwork(f.fileSQL) || dependsOnTime(f.fileSQL) {
-		r.markNetworkSpecific(c.Name)
-	}
 	switch {
 	case c.writtenByNodes: // the fill runs only for older nodes, which don't send the column
 	case works:
@@ -295,27 +278,19 @@ func (r *review) applyFormula(ctx context.Context, all []column, c column, f for
 // checkFormula evaluates a formula on the samples, and returns whether it is known to work for all of them. It can
 // fail an insert in three ways:
 //
-//   - It raises an error. Invalid SQL is harmful. So is an error in the data, such as a division by zero, unless the
-//     formula depends on the network, or it uses price, lowest or highest and its number is out of range. An error from
-//     the owner's own domain or function is only risky. See errorSeverity.
+//   - It raises an error.
 //   - Its value is null, in a column that doesn't allow that. A column with a fill never allows null.
 //   - Its value is too long for the column.
-//
-// The last two are harmful unless the formula depends on the network, or uses a time or the column price. Using lowest or
-// highest is no excuse there. See badValueSeverity.
-//
-// A formula depends on the network if it uses network, pair, first_signer, a network-specific column, a SELECT, or
-// the nodes' role or settings.
 func (r *review) checkFormula(ctx context.Context, c column, f formula) (works bool) {
 	notNull := r.holdsForSamples(ctx, f, "num_nulls("+f.assigned(c)+") = 0")
 	culprit := string(f.kind)
 	switch {
 	case notNull.outcome == failed:
-		r.reportFailedInsert(notNull.severity, c.Column, culprit, notNull.err.Message)
+		r.reportFailedInsert(c.Column, culprit, notNull.err.Message)
 	case notNull.outcome == isFalse && !c.Type.Null:
-		r.reportFailedInsert(r.badValueSeverity(f.fileSQL), c.Column, culprit, "its value is null without coalesce")
+		r.reportFailedInsert(c.Column, culprit, "its value is null without coalesce")
 	case r.isTooLong(ctx, c, f):
-		r.reportFailedInsert(r.badValueSeverity(f.fileSQL), c.Column, culprit, "its value is too long for "+c.sqlType)
+		r.reportFailedInsert(c.Column, culprit, "its value is too long for "+c.sqlType)
 	default:
 		return notNull.outcome != inconclusive
 	}
@@ -333,11 +308,10 @@ func (r *review) isTooLong(ctx context.Context, c column, f formula) bool {
 	return r.holdsForSamples(ctx, f, fits).outcome == isFalse
 }
 
-// holdsForSamples tests a condition about a formula on every ordinary sample, after the steps so far. The result is
-// inconclusive if the formula mentions an unsampled column.
+// holdsForSamples tests a condition about a formula on every sample, after the steps so far. The result is
+// inconclusive if the formula uses an unsampled column.
 func (r *review) holdsForSamples(ctx context.Context, f formula, condition string) result {
-	from := sampleRows(ordinarySamples, r.steps...) + " " + f.rowName()
-	return r.query(ctx, "SELECT bool_and("+condition+") FROM "+from, f.fileSQL)
+	return r.query(ctx, "SELECT bool_and("+condition+") FROM "+r.rowsSoFar(validSamples, f.rowName()), f.fileSQL)
 }
 
 // addStep records the step of the insert that sets one column from its formula, and keeps the other columns.

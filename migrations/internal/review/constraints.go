@@ -2,28 +2,30 @@ package review
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"ariga.io/atlas/sql/postgres"
 	"ariga.io/atlas/sql/schema"
 
+	"github.com/gossip-price/gossip-price/migrations/grants"
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 )
 
 // checkConstraints looks for check constraints and foreign keys that reject the samples.
 //
-// Rejecting rows is their purpose: price < 2 rejects every sample, and suits a network of stablecoins. So they are only
-// risky, unless their SQL is invalid. Postgres itself tries a new constraint on the stored rows.
+// Rejecting rows is their purpose: price < 2 suits a network of stablecoins. So they are only risky, unless they reject
+// rows by accident. Postgres itself tries a new constraint on the stored rows.
 func (r *review) checkConstraints(ctx context.Context) {
 	for _, check := range r.file.Prices.Checks() {
-		accepts := r.query(ctx, "SELECT bool_and("+parenthesize(check.Expr)+" IS NOT FALSE) FROM "+r.storedRows(), check.Expr)
-		switch {
-		case accepts.outcome == failed && errorClass(accepts.err) == classInvalidSQL:
-			r.reportFailedInsert(accepts.severity, check, "an expr", accepts.err.Message)
+		switch accepts := r.query(ctx, "SELECT bool_and("+passes(check)+") FROM "+r.storedRows(), check.Expr); {
 		case accepts.outcome == failed:
-			r.reportFailedInsert(Risky, check, "an expr", accepts.err.Message)
-		case accepts.outcome == isFalse:
+			r.reportFailedInsert(check, "an expr", accepts.err.Message)
+		case accepts.outcome != isFalse:
+		case r.rejectsAgreement(ctx, check):
+			r.report(Harmful, check, "rejects a price if all members observed exactly that price; allow lowest = price = highest")
+		default:
 			r.report(Risky, check, "rejects some rows that nodes can write, and those prices will be missing; "+
 				"make sure that it accepts all of your network's rows")
 		}
@@ -34,6 +36,15 @@ func (r *review) checkConstraints(ctx context.Context) {
 				key.RefTable.Name)
 		}
 	}
+}
+
+// passes returns SQL for whether a row passes a check.
+func passes(check *schema.Check) string { return "(" + parenthesize(check.Expr) + " IS NOT FALSE)" }
+
+// rejectsAgreement reports whether a check, such as lowest < highest, accepts a price only if the members disagree about it.
+func (r *review) rejectsAgreement(ctx context.Context, check *schema.Check) bool {
+	statement := "SELECT bool_and(" + passes(check) + " = (lowest < highest)) FROM " + r.rowsSoFar(agreementSamples, "prices")
+	return r.query(ctx, statement, check.Expr).outcome == isTrue
 }
 
 // checkKeys checks the indexes and the primary key. Every node inserts every price, and skips a row that conflicts with
@@ -72,32 +83,51 @@ func (r *review) isUnique(index *schema.Index) bool {
 	return index.Unique || index == r.file.Prices.PrimaryKey
 }
 
-// checkIndex checks that an index can be computed for the samples, and that it makes none of them conflict.
-//
-// For example, a unique index on pair is harmful, because every network has many rounds of a pair. One on round_time is
-// risky, because it works for a network with a single pair.
+// checkIndex checks that an index can hold every sample, and that it makes none of them conflict.
 func (r *review) checkIndex(ctx context.Context, index *schema.Index) {
 	key, where := indexSQL(index)
-	from := " FROM " + r.storedRows() + " WHERE " + where
-	if computed := r.query(ctx, "SELECT sum(num_nulls("+key+")) = 0"+from, key, where); computed.outcome == failed {
-		r.reportFailedInsert(computed.severity, index, "an expression", computed.err.Message)
-		return
+	computed := r.query(ctx, "SELECT sum(num_nulls("+key+")) = 0 FROM "+r.storedRows()+" WHERE "+where, key, where)
+	switch {
+	case computed.outcome == failed:
+		r.reportFailedInsert(index, "an expression", computed.err.Message)
+	case r.isUnique(index) && r.samplesConflict(ctx, index):
+		r.report(Harmful, index, "is unique, but different prices can share its value, and all but the first would be lost; "+
+			"add column.id to it, or use network, pair and round_time")
+	case r.isTooWide(ctx, index):
+		r.report(Harmful, index, "can't hold the signatures of a large network, so inserts would fail; "+
+			"leave out sign_data, or use type = GIN")
 	}
-	if !r.isUnique(index) {
-		return
+}
+
+// samplesConflict reports whether two samples have the same key in a unique index.
+func (r *review) samplesConflict(ctx context.Context, index *schema.Index) bool {
+	key, where := indexSQL(index)
+	if mentions(where, strings.Split(grants.Written, ", ")...) { // real rows may match pair = 'XAU-USD', although no sample does
+		where = "true"
 	}
 	if distinct := schemafile.Attribute[*postgres.IndexNullsDistinct](index.Attrs); distinct == nil || distinct.V {
-		from += " AND num_nulls(" + key + ") = 0" // a key with a null conflicts with no other
+		where += " AND num_nulls(" + key + ") = 0" // a key with a null conflicts with no other
 	}
-	samplesShare := func(values string) bool {
-		return r.query(ctx, "SELECT EXISTS (SELECT"+from+" GROUP BY "+values+" HAVING count(*) > 1)", key, where).outcome == isTrue
+	statement := "SELECT EXISTS (SELECT FROM " + r.storedRows() + " WHERE " + where + " GROUP BY " + key + " HAVING count(*) > 1)"
+	return r.query(ctx, statement, key, where).outcome == isTrue
+}
+
+// maxIndexEntry is the size, in bytes, of the largest entry that Postgres puts into a B-tree.
+const maxIndexEntry = 2704
+
+// isTooWide reports whether an index is a B-tree that a sample doesn't fit into.
+func (r *review) isTooWide(ctx context.Context, index *schema.Index) bool {
+	if kind := schemafile.Attribute[*postgres.IndexType](index.Attrs); kind != nil && kind.T != postgres.IndexTypeBTree {
+		return false
 	}
-	const fix = "add column.id to it, or use network, pair and round_time"
-	if samplesShare(key + ", pair") {
-		r.report(Harmful, index, "is unique, but rounds can share its value, and all but the first would be lost; "+fix)
-	} else if samplesShare(key) {
-		r.report(Risky, index, "is unique, but pairs can share its value, so only one pair can be stored; if you have more, "+fix)
+	entry, _ := indexSQL(index)
+	if included := schemafile.Attribute[*postgres.IndexInclude](index.Attrs); included != nil {
+		for _, c := range included.Columns {
+			entry += ", " + schemafile.KeySQL(c, nil)
+		}
 	}
+	statement := fmt.Sprintf("SELECT max(pg_column_size(ROW(%s))) > %d FROM %s", entry, maxIndexEntry, r.rowsSoFar(sizeSamples, "prices"))
+	return r.query(ctx, statement, entry).outcome == isTrue
 }
 
 // indexSQL returns the comma-separated parts of an index's key, and the condition for the rows that it covers.

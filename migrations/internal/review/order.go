@@ -109,7 +109,7 @@ func (r *review) uses(ctx context.Context, f formula, inputs []input, candidate 
 			others = append(others, "NULL::"+in.sqlType+" AS "+pgx.Identifier{in.name}.Sanitize())
 		}
 	}
-	// The query reads no samples, so it must run even if the formula mentions an unsampled column.
+	// The query reads no samples, so an unsampled column is no excuse for its failure.
 	parsed := r.query(ctx, fmt.Sprintf("SELECT count(%s) = 0 FROM (SELECT %s) %s WHERE false",
 		f.expression(), strings.Join(others, ", "), f.rowName()))
 	return parsed.outcome == failed && parsed.err.Code == undefinedColumn
@@ -118,8 +118,9 @@ func (r *review) uses(ctx context.Context, f formula, inputs []input, candidate 
 // hasFallback reports whether a fill is known to store the right value although one of its inputs is still null. It
 // evaluates the fill again on the finished samples, where every input has its value, and compares the two results.
 func (r *review) hasFallback(ctx context.Context, c column, f formula) bool {
-	// Some types, such as json, have no equality operator, but all convert to jsonb.
-	statement := fmt.Sprintf("SELECT bool_and(to_jsonb(%s) IS NOT DISTINCT FROM to_jsonb(%s)) FROM %s %s",
-		c.sqlName, f.cast(c), sampleRows(variedSamples, r.steps...), f.rowName())
+	// Some types, such as json, have no equality operator, but all convert to jsonb. Prices with many decimals are left
+	// out, because the input's type may round them, and a fallback isn't wrong for being more precise.
+	statement := fmt.Sprintf(`SELECT bool_and(to_jsonb(%s) IS NOT DISTINCT FROM to_jsonb(%s)) FROM %s
+		WHERE greatest(min_scale(lowest), min_scale(highest)) <= 4`, c.sqlName, f.cast(c), r.rowsSoFar(validSamples, f.rowName()))
 	return r.query(ctx, statement, c.Name, f.fileSQL).outcome == isTrue
 }

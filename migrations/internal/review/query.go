@@ -14,27 +14,24 @@ import (
 
 // These are SQLSTATE codes of Postgres, and their classes, which are a code's first two characters.
 const (
+	classRowCount   = "21" // a subquery returned several rows
 	classBadData    = "22"
 	classConstraint = "23" // in a SELECT, only a domain has constraints
 	classInvalidSQL = "42"
 	classRaised     = "P0" // by a PL/pgSQL function
 
-	numberOutOfRange      = "22003"
-	invalidArgument       = "22023" // such as an unknown time zone
 	insufficientPrivilege = "42501"
 	syntaxError           = "42601"
 	undefinedColumn       = "42703"
 	undefinedTable        = "42P01"
 )
 
-func errorClass(err *pgconn.PgError) string { return err.Code[:2] }
-
 // outcome is how a query for one boolean ended.
 type outcome int
 
 const (
-	// inconclusive means that the query proves nothing about the file. It was skipped, returned null, or failed for a
-	// reason that wouldn't affect an insert.
+	// inconclusive means that the query proves nothing about the file. It returned null, or failed for a reason
+	// that wouldn't affect an insert.
 	inconclusive outcome = iota
 	isTrue
 	isFalse
@@ -42,24 +39,21 @@ const (
 	failed
 )
 
-// result is the outcome of a query. Only a failed query has an error and its severity.
+// result is the outcome of a query. Only a failed query has an error.
 type result struct {
-	outcome  outcome
-	err      *pgconn.PgError
-	severity Severity
+	outcome outcome
+	err     *pgconn.PgError
 }
 
-// query runs a statement that selects one boolean. fileParts are the pieces of it that come from the file. If they
-// mention an unsampled column, the statement is skipped, because it would fail or mislead through no fault of theirs.
+// query runs a statement that selects one boolean. fileParts are the pieces of it that come from the file.
 func (r *review) query(ctx context.Context, statement string, fileParts ...string) result {
-	fileSQL := strings.Join(fileParts, " ")
-	if r.err != nil || mentions(fileSQL, r.unsampled...) {
+	if r.err != nil {
 		return result{outcome: inconclusive}
 	}
 	value, err := r.queryReadOnly(ctx, statement)
 	switch {
-	case err != nil && r.wouldFailInsert(err, fileSQL):
-		return result{outcome: failed, err: err, severity: r.errorSeverity(err, fileSQL)}
+	case err != nil && r.wouldFailInsert(err, strings.Join(fileParts, " ")):
+		return result{outcome: failed, err: err}
 	case !value.Valid:
 		return result{outcome: inconclusive}
 	case value.Bool:
@@ -90,11 +84,13 @@ func (r *review) wouldFailInsert(err *pgconn.PgError, fileSQL string) bool {
 	switch err.Code {
 	case insufficientPrivilege: // nodes insert with another role
 		return false
+	case undefinedColumn: // the table has the unsampled columns, but the samples don't
+		return !mentions(fileSQL, r.unsampled...)
 	case undefinedTable: // the migration may be about to create the table or the sequence
 		isQueried := func(t *schema.Table) bool { return mentions(fileSQL, "select") && mentions(fileSQL, t.Name) }
 		return !slices.ContainsFunc(r.file.Schema.Tables, isQueried) && !mentions(fileSQL, "nextval")
 	}
-	return slices.Contains([]string{classBadData, classConstraint, classInvalidSQL, classRaised}, errorClass(err))
+	return slices.Contains([]string{classRowCount, classBadData, classConstraint, classInvalidSQL, classRaised}, err.Code[:2])
 }
 
 // mentions reports whether SQL contains one of the words, in any case. It doesn't parse the SQL, so a word inside a

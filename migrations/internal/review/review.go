@@ -8,14 +8,13 @@
 // The migration succeeds on an empty table. Later, all members observe 3192.43, so highest - lowest is 0, the insert
 // fails, and the price is missing.
 //
-// The review finds that beforehand. It has Postgres evaluate each type, expression and key of the file on a few sample
-// rows, one of which has lowest = highest. It uses only read-only SELECTs, which need no table and no privilege, fire
-// no trigger, and show which object is at fault.
+// The review finds that beforehand. It has Postgres evaluate each type, expression and key of the file on sample rows,
+// some of which have lowest = highest. It uses only read-only SELECTs, which need no table and no privilege, fire no
+// trigger, and show which object is at fault.
 //
-// The samples are only a guess at the owner's network, so each problem has a [Severity]. The members of any network
-// can agree exactly, so the fill above is [Harmful], and migrate rejects it. The fill
-// CASE pair WHEN 'ETH-USD' THEN 1 END fails too, because it is null for the sample of SOL-USD. But the owner's network
-// may have only ETH-USD, so that fill is [Risky], and migrate applies it with a warning.
+// Every sample is a row that nodes can write, so an object that fails for one is [Harmful], even if the owner's network
+// has no such row today: a new pair or a crash can bring one. Only a check or a foreign key may keep rows out, because
+// that is what the owner wrote it for.
 package review
 
 import (
@@ -28,6 +27,16 @@ import (
 
 	"github.com/gossip-price/gossip-price/migrations/columns"
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
+)
+
+// Severity says whether migrate may create an object.
+type Severity int
+
+const (
+	// Risky means that the object may be what the owner wants. migrate creates it, with a warning.
+	Risky Severity = iota
+	// Harmful means that valid rows would be altered, lost or duplicated. migrate never creates the object.
+	Harmful
 )
 
 // Problem is a finding about an object of the prices table.
@@ -44,11 +53,8 @@ type review struct {
 
 	// steps turn a row that a node sends into the row that Postgres stores. checkColumns builds them.
 	steps []step
-	// unsampled lists the columns for which the samples have no value. SQL that mentions one of them can't be tested.
+	// unsampled lists the columns for which the samples have no value. SQL that uses one of them can't be tested.
 	unsampled []string
-	// networkSpecific lists the columns that are computed from a network word, a time word or another such column.
-	// The samples have values for them, but the owner's network may have quite different ones.
-	networkSpecific []string
 
 	problems []Problem
 	err      error // the first failure of the review itself, such as a lost connection; no query runs after it
@@ -99,15 +105,15 @@ func (r *review) checkTable() {
 		r.report(Harmful, prices, "needs the table price_store beside it; restore that table")
 	}
 	if schemafile.Attribute[*postgres.Partition](prices.Attrs) != nil {
-		r.report(Risky, prices, "has a partition block, so nodes can't store a row until its partition exists; "+
-			"create the partitions, or leave the block out and run migrate --partition")
+		r.report(Harmful, prices, "has a partition block, so nodes can't store a row until its partition exists; "+
+			"remove the block, and run migrate --partition")
 	}
 }
 
 // canQuerySamples reports whether the samples work without any SQL from the file. A hardened server may deny a function
 // that they need, and that must not be blamed on the file.
 func (r *review) canQuerySamples(ctx context.Context) bool {
-	return r.query(ctx, "SELECT bool_and(prices IS NOT NULL) FROM "+r.storedRows()).outcome == isTrue
+	return r.query(ctx, "SELECT bool_and(prices IS NOT NULL) FROM "+sampleRows(validSamples)+" prices").outcome == isTrue
 }
 
 // report records a problem. Its text starts with the object's name and line, which the format continues.
@@ -118,12 +124,7 @@ func (r *review) report(severity Severity, object any, format string, arguments 
 
 // reportFailedInsert records that the insert of a sample would fail. culprit is the part of the object that is at
 // fault, such as "a fill".
-func (r *review) reportFailedInsert(severity Severity, object any, culprit, reason string) {
-	switch severity {
-	case Harmful:
-		r.report(Harmful, object, "has %s that would make inserts fail: %s; correct it", culprit, reason)
-	case Risky:
-		r.report(Risky, object, "has %s that fails for a sample price of ETH-USD, SOL-USD or BTC-USD: %s; "+
-			"correct it, unless your network's rows can't cause that", culprit, reason)
-	}
+func (r *review) reportFailedInsert(object any, culprit, reason string) {
+	r.report(Harmful, object, "has %s that would make inserts fail: %s; make it work for every pair, price and spread",
+		culprit, reason)
 }

@@ -1,43 +1,64 @@
 package review
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strings"
 
-// Each set of samples is a query for the columns n (the sample's number), network, pair, price, spread, members and
-// round_time. nodeRows derives the table's other columns from those.
-const (
-	// ordinarySamples are what any network signs: a price that repeats, two pairs in one round, members that agree
-	// exactly and others that don't, and a price with every decimal that the signature covers.
-	ordinarySamples = `SELECT n, network, pair, price, spread, members, date_trunc('hour', now() - interval '10 minutes') + minute::interval
-	FROM (VALUES
-		(1, 'n', 'ETH-USD', 3192.43, 0, 3, '0 minutes'),
-		(2, 'n', 'ETH-USD', 3192.43, 0, 3, '10 minutes'),
-		(3, 'n', 'SOL-USD', 150.123456789012345678, 0.5, 4, '10 minutes'),
-		(4, 'gossip-price', 'BTC-USD', 97000.5, 12, 4, '10 minutes')
-	) rounds (n, network, pair, price, spread, members, minute)`
-
-	// variedSamples lie on both sides of any threshold that a fill is likely to have, such as spread > 1000. They have
-	// prices from 0.01 to a million, spreads of up to half the price, and networks of different sizes.
-	variedSamples = `SELECT row_number() OVER (), 'n', 'ETH-USD', trim_scale(price), trim_scale(round(price * apart, 4)), members,
-		date_trunc('minute', now())
-	FROM generate_series(-8, 24) step, round(10 ^ (step / 4.0), 4) price, unnest('{0, 0.0001, 0.01, 0.5}'::numeric[]) apart,
-		unnest('{1, 4, 31}'::int[]) members`
-
-	// largestSamples have the longest names and the highest price that nodes accept.
-	largestSamples = `SELECT 1, repeat('n', 32), repeat('A', 12) || '-' || repeat('B', 12), 99999999999999999999.999999999999999999, 0, 31,
-		date_trunc('minute', now())`
+	"github.com/jackc/pgx/v5"
 )
 
-// nodeRows turns samples into the columns that every node version writes, and created_time. The times that no
-// signature covers have whole seconds, because rounding them does no harm.
-const nodeRows = `SELECT '0x' || md5(n::text) || md5(n::text) AS id, network::text, pair::text, price,
+// Each set of samples is a query for the columns network, pair, price, below, above, members and age. below and above
+// are the distances from the price to the lowest and the highest observation, and age is the round's age in seconds.
+// nodeRows derives the table's other columns from those.
+const (
+	// twinSamples differ from the first one only in the network, the base asset, the quote asset or the round. So they
+	// share the value of every key that doesn't identify a price.
+	twinSamples = `VALUES
+		('n', 'ETH-USD', 3192.43, 0, 0, 3, 2),
+		('m', 'ETH-USD', 3192.43, 0, 0, 3, 2),
+		('n', 'BTC-USD', 3192.43, 0, 0, 3, 2),
+		('n', 'ETH-EUR', 3192.43, 0, 0, 3, 2),
+		('n', 'ETH-USD', 3192.43, 0, 0, 3, 1)`
+
+	// sizeSamples have the longest names that nodes accept, a price with every decimal that the signature covers, and
+	// every number of members.
+	sizeSamples = `SELECT repeat('n', 32), repeat('A', 12) || '-' || repeat('B', 12), 150.123456789012345678, 0.5, 0.5, members, 60 + members
+	FROM generate_series(1, 31) members`
+
+	// priceSamples have prices from 1e-8 to 1e10, which covers markets from SHIB-USD to BTC-IDR. The members agree
+	// exactly, or some are up to half the price away, on one side or on both.
+	priceSamples = `SELECT 'n', 'ETH-USD', trim_scale(price), trim_scale(price * below), trim_scale(price * above), 4,
+		100 + row_number() OVER ()
+	FROM generate_series(-32, 40) step, round(10 ^ (step / 4.0), 2 - step / 4) price,
+		(VALUES (0, 0), (0, 0.01), (0.01, 0), (0.0001, 0.0001), (0.01, 0.01), (0.5, 0.5)) spreads (below, above)`
+
+	// validSamples are the rows that every object must work for.
+	validSamples = twinSamples + " UNION ALL " + sizeSamples + " UNION ALL " + priceSamples
+
+	// highestSample has the highest price that nodes accept. The nodes' own columns must hold it, but a formula such as
+	// (price * 1e8)::bigint needn't.
+	highestSample = "VALUES ('n', 'ETH-USD', 99999999999999999999.999999999999999999, 0, 0, 31, 0)"
+
+	// agreementSamples differ only in whether the members agree exactly.
+	agreementSamples = "VALUES ('n', 'ETH-USD', 3192.43, 0, 0, 4, 1), ('n', 'ETH-USD', 3192.43, 0.01, 0.01, 4, 1)"
+)
+
+// nodeRows turns samples into the columns that every node version writes, and created_time. Twins have the same
+// signatures, proof and observed_time. The times that no signature covers have whole seconds, because rounding them
+// does no harm. With one member, there is no proof and no delay.
+const nodeRows = `SELECT '0x' || repeat(md5(concat(network, pair, age)), 2) AS id, network::text, pair::text, price,
 	'0x' || lpad('1', 40, '0') AS first_signer,
 	(SELECT jsonb_agg(jsonb_build_object('signer', '0x' || lpad(member::text, 40, '0'),
-		'signature', '0x' || repeat(md5(n::text), 4) || '1b')) FROM generate_series(1, members) member) AS sign_data,
-	CASE n WHEN 1 THEN '[]' ELSE jsonb_build_array('0x' || repeat(md5(n::text), 2)) END AS proof,
-	price - spread AS lowest, price + spread AS highest, members AS observers, round_time,
-	round_time + interval '0.123 seconds' AS observed_time, round_time + interval '1 second' AS lastsigned_time,
+		'signature', '0x' || repeat(md5(member::text), 4) || '1b')) FROM generate_series(1, members) member) AS sign_data,
+	CASE members WHEN 1 THEN '[]' ELSE jsonb_build_array('0x' || repeat(md5(members::text), 2)) END AS proof,
+	price - below AS lowest, price + above AS highest, members AS observers, times.round_time,
+	CASE members WHEN 1 THEN times.round_time ELSE times.signed - interval '0.877 seconds' END AS observed_time,
+	CASE members WHEN 1 THEN times.round_time ELSE times.signed END AS lastsigned_time,
 	date_trunc('second', now()) AS created_time
-FROM (%s) samples (n, network, pair, price, spread, members, round_time)`
+FROM (%s) samples (network, pair, price, below, above, members, age), LATERAL (
+	SELECT date_trunc('minute', now()) - age * interval '1 second', date_trunc('minute', now())
+) times (round_time, signed)`
 
 // step is one stage of the simulated insert, such as a fill. It selects from the rows of the stage before it.
 type step struct {
@@ -54,5 +75,17 @@ func sampleRows(samples string, steps ...step) string {
 	return "(" + query + ")"
 }
 
-// storedRows returns a FROM item named prices, with the ordinary samples after the steps so far.
-func (r *review) storedRows() string { return sampleRows(ordinarySamples, r.steps...) + " prices" }
+// rowsSoFar returns a FROM item with the given name, for the samples after the steps so far. It leaves out the unsampled
+// columns, so that Postgres tells whether SQL uses one. The text can't tell: round(price) doesn't use a column named round.
+func (r *review) rowsSoFar(samples, name string) string {
+	var sampled []string
+	for _, c := range r.file.Prices.Columns {
+		if !slices.Contains(r.unsampled, c.Name) {
+			sampled = append(sampled, pgx.Identifier{c.Name}.Sanitize())
+		}
+	}
+	return "(SELECT " + strings.Join(sampled, ", ") + " FROM " + sampleRows(samples, r.steps...) + " prices) " + name
+}
+
+// storedRows returns a FROM item named prices, with the valid samples after the steps so far.
+func (r *review) storedRows() string { return r.rowsSoFar(validSamples, "prices") }
