@@ -1,7 +1,6 @@
 package config_test
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -192,36 +191,17 @@ func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 	}
 }
 
-func TestSpotPricesGetAWarning(t *testing.T) {
+func TestSpotPricesAreRejectedByEveryReader(t *testing.T) {
 	t.Setenv("HOME", home)
-	const address = `"0x1111111111111111111111111111111111111111"`
-	const want = "feeds.yaml:1: sources.dex…spot price…pool source"
-	for call, isSpot := range map[string]bool{
-		`"quoteExactInputSingle(address,address,uint24,uint256,uint160)", args: [*a, *a, 3000, 1e18, 0]`: true,
-		`"get_dy(uint256, uint256, uint256)", args: [0, 1, 1e18]`:                                        true,
-		`getReserves()`:                          true,
-		`price_oracle()`:                         false,
-		`convertToAssets(uint256), args: [1e18]`: false,
-	} {
-		text := "sources: {dex: {rpc: 'http://rpc.test', chain_id: 1, contract: &a " + address +
-			", decimals: 18, pair: ACME-ETH, call: " + call + "}}\npairs: {ACME-ETH: {sources: [dex]}}"
-		node, err := loadFeeds(t, text, "GP_PAIRS=ACME-ETH")
-		if err != nil {
-			t.Fatalf("%s: %v", call, err)
-		}
-		if other, err := loadFeeds(t, text, "GP_PAIRS=ETH-USD"); err != nil || message.Mentions(fmt.Sprint(other.Warnings()), want) {
-			t.Errorf("%s for another node's pair: got the error %v and the warnings %q, want neither", call, err, other.Warnings())
-		}
-		_, shared, sharedErr := node.CheckFeeds("feeds.yaml", text)
-		devnet, _ := config.Parse(nil)
-		devnet.Pairs = nil // it signs every pair in the file
-		if err := cmp.Or(sharedErr, devnet.ReadFeeds(node.FeedsFile)); err != nil {
-			t.Fatalf("%s: %v", call, err)
-		}
-		for reader, warnings := range map[string][]string{"Load": node.Warnings(), "CheckFeeds": shared, "ReadFeeds": devnet.Warnings()} {
-			if message.Mentions(fmt.Sprint(warnings), want) != isSpot {
-				t.Errorf("%s with %s: got the warnings %q, want one about a spot price: %t", reader, call, warnings, isSpot)
-			}
+	const text = "sources: {dex: {rpc: 'http://rpc.test', chain_id: 1, contract: '0x1111111111111111111111111111111111111111', " +
+		"decimals: 18, pair: ACME-ETH, call: getReserves()}}\npairs: {ACME-ETH: {sources: [dex]}}"
+	const want = "feeds.yaml:1: sources.dex.call: getReserves…spot price…pool source"
+	_, loadErr := loadFeeds(t, text, "GP_PAIRS=ACME-ETH")
+	c, _ := config.Parse(nil)
+	_, _, sharedErr := c.CheckFeeds("feeds.yaml", text)
+	for reader, err := range map[string]error{"Load": loadErr, "CheckFeeds": sharedErr} {
+		if !message.Mentions(fmt.Sprint(err), want) {
+			t.Errorf("%s: got the error %v, want %s", reader, err, want)
 		}
 	}
 }
