@@ -1,16 +1,15 @@
 # Runs a complete network on one machine: PostgreSQL, a bootstrap node and four gossip nodes. Works with
 # Compose 1.29 and v2. See docs/guides/compose.md.
 #
-# WARNING: THE KEYS IN THIS FILE ARE PUBLIC. They are development accounts 0 to 4 of Anvil and Hardhat, so anyone
-# can sign with them. Generate your own with `gossip-price keygen` and put them in .env (see .env.example).
+# The setup service generates the keys, the passwords and the roster, and stores them in volumes. Each container
+# mounts only the secrets that it needs. A key or password in .env takes the place of the generated one.
 
 # These settings are passed to every node from your shell or from .env. An empty value is treated as unset.
 # Per-node settings (key, data directory, addresses and database) are not passed through; .env.example lists them.
 x-settings: &settings
   GP_NETWORK: ${GP_NETWORK:-}
   GP_NETWORKKEY: ${GP_NETWORKKEY:-}
-  # The accounts of node1 to node4. The program shows these public accounts under those names.
-  GP_SIGNERS: ${GP_SIGNERS:-0x70997970C51812dc3A010C7d01b50e0d17dc79C8,0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC,0x90F79bf6EB2c4f870365E785982E1f101E93b906,0x15d34AAf54267DB7D7c367839AAf71A00a2C6A65}
+  GP_SIGNERS: ${GP_SIGNERS:-/cluster/roster.txt}
   GP_MINIMUMSIGNERCOUNT: ${GP_MINIMUMSIGNERCOUNT:-}
   GP_ROSTERFILE: ${GP_ROSTERFILE:-}
   GP_ALLOWEDPEERS: ${GP_ALLOWEDPEERS:-}
@@ -38,11 +37,12 @@ x-settings: &settings
   HTTPS_PROXY: ${HTTPS_PROXY:-}
 
 # The nodes share a database role that can only read and insert prices. The migrate service creates it.
-x-node-database-url: &node-database-url postgres://gossip_price_node:${NODE_DB_PASSWORD:-development}@db:5432/gossip_price?sslmode=disable
+# The passfile applies if the URL has no password.
+x-node-database-url: &node-database-url postgres://gossip_price_node:${NODE_DB_PASSWORD:-}@db:5432/gossip_price?sslmode=disable&passfile=/passwords/node/pgpass
 
 x-node-settings: &node-settings
   <<: *settings
-  GP_BOOTSTRAPADDR: ${GP_BOOTSTRAPADDR:-/dns/bootstrap/tcp/8000/p2p/16Uiu2HAmMUjGmiUhJeiZgu6ZZnLRkE2VViR2JgjqtW9aTZnHQqgg}
+  GP_BOOTSTRAPADDR: ${GP_BOOTSTRAPADDR:-} # default: /cluster/bootstrap.txt has the address
   GP_DATABASEURL: *node-database-url
 
 # No pull_policy: with "never", `up --no-deps node1` would not pull a remote GOSSIP_PRICE_IMAGE.
@@ -60,15 +60,55 @@ x-app: &app
 
 x-node: &node
   <<: *app
+  command: [compose, node]
   restart: unless-stopped
   stop_grace_period: 10s
   depends_on:
     migrate: {condition: service_completed_successfully}
+    handover: {condition: service_started}
     bootstrap: {condition: service_started}
+
+x-setup: &setup
+  <<: *app
+  healthcheck: {disable: true}
+  network_mode: none
+  environment:
+    GP_NETWORK: ${GP_NETWORK:-}
+    GP_SIGNERS: ${GP_SIGNERS:-}
+    GP_ROSTERFILE: ${GP_ROSTERFILE:-}
+    GP_MINIMUMSIGNERCOUNT: ${GP_MINIMUMSIGNERCOUNT:-}
+    GP_BOOTSTRAPADDR: ${GP_BOOTSTRAPADDR:-}
+    EXTRA_SIGNERS: ${EXTRA_SIGNERS:-}
+    BOOTSTRAP_PRIVATEKEY: ${BOOTSTRAP_PRIVATEKEY:-}
+    NODE1_PRIVATEKEY: ${NODE1_PRIVATEKEY:-}
+    NODE2_PRIVATEKEY: ${NODE2_PRIVATEKEY:-}
+    NODE3_PRIVATEKEY: ${NODE3_PRIVATEKEY:-}
+    NODE4_PRIVATEKEY: ${NODE4_PRIVATEKEY:-}
+    POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:-}
+    NODE_DB_PASSWORD: ${NODE_DB_PASSWORD:-}
+    GRAFANA_PASSWORD: ${GRAFANA_PASSWORD:-}
+  volumes:
+    - cluster:/cluster
+    - owner-password:/passwords/owner
+    - node-password:/passwords/node
+    - grafana-password:/passwords/grafana
+    - bootstrap:/nodes/bootstrap
+    - node1:/nodes/node1
+    - node2:/nodes/node2
+    - node3:/nodes/node3
+    - node4:/nodes/node4
 
 services:
   db:
     image: &postgres ${POSTGRES_IMAGE:-postgres:17.11@sha256:2d2b8998d31037bf721cfdf764d76ba74171b4fab3431b7f72c27c56ddbdf9e3}
+    entrypoint: # the pattern matches the script of the official image, and that of scripts/offline-images.sh
+      - sh
+      - -ec
+      - |
+        POSTGRES_PASSWORD=$${POSTGRES_PASSWORD:-$$(cat /passwords/owner/password)}
+        exec /usr/local/bin/*-entrypoint.sh "$$@"
+      - sh
+    command: [-c, port=5432] # the official script starts the server only if it gets an argument
     restart: unless-stopped
     stop_signal: SIGINT # fast shutdown: don't wait for clients to disconnect
     user: postgres # owns the data directory, so it needs no capabilities
@@ -82,9 +122,9 @@ services:
       PGDATABASE: gossip_price # the database that psql opens
       PSQL_HISTORY: /tmp/psql_history # the home directory is read-only
       POSTGRES_DB: gossip_price
-      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:-development} # used in a URL, so letters and digits only
+      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:-} # used in a URL, so letters and digits only
     ports: ["127.0.0.1:${DB_PORT:-15432}:5432"]
-    volumes: ["db:/var/lib/postgresql/data"]
+    volumes: ["db:/var/lib/postgresql/data", "owner-password:/passwords/owner:ro"]
     logging: *logging
     healthcheck: # uses TCP, because the temporary server that runs during initialization has only a Unix socket
       test: ["CMD", "pg_isready", "-h", "127.0.0.1", "-U", "postgres", "-d", "gossip_price"]
@@ -92,75 +132,99 @@ services:
       timeout: 3s
       retries: 30
     depends_on:
-      db-volume: {condition: service_completed_successfully}
+      setup: {condition: service_completed_successfully}
 
-  db-volume: # with Postgres 18 and later images, a new volume belongs to root
+  db-volume: # a new volume belongs to root, unless the image has a directory in its place
     <<: *app
     healthcheck: {disable: true}
     image: *postgres
-    entrypoint: [chown, "postgres:postgres", /var/lib/postgresql/data]
+    entrypoint: [sh, -c, "chown postgres:postgres /var/lib/postgresql/data && chown 10001:10001 /volumes/*"]
     cap_add: [CHOWN]
     network_mode: none
-    volumes: ["db:/var/lib/postgresql/data"]
+    volumes:
+      - db:/var/lib/postgresql/data
+      - cluster:/volumes/cluster
+      - owner-password:/volumes/owner-password
+      - node-password:/volumes/node-password
+      - grafana-password:/volumes/grafana-password
+      - bootstrap:/volumes/bootstrap
+      - node1:/volumes/node1
+      - node2:/volumes/node2
+      - node3:/volumes/node3
+      - node4:/volumes/node4
+
+  setup:
+    <<: *setup
+    command: [compose, setup]
+    depends_on:
+      db-volume: {condition: service_completed_successfully}
+      bootstrap: {condition: service_started} # only so that the image is built first
+
+  handover: # if nodes that have no roster file were running during setup, writes it once they have been replaced
+    <<: *setup
+    command: [compose, handover]
+    depends_on:
+      migrate: {condition: service_completed_successfully}
 
   bootstrap:
     <<: *app
-    build: # builds the image that the nodes, migrate and replay also use
+    build: # builds the image that the other gossip-price services also use
       context: .
       args:
         GO_IMAGE: ${GO_IMAGE:-golang:1.26.11-bookworm@sha256:dc40a13b61304647ed7e5d581d246b86413dfc29d63c6d018310feb93cd98fc0}
         VERSION: ${VERSION:-}
         HTTPS_PROXY: ${HTTPS_PROXY:-}
+    command: [compose, node]
     restart: unless-stopped
     stop_grace_period: 10s
     environment:
       <<: *settings
       GP_BOOTSTRAP: "true"
-      GP_PRIVATEKEY: ${BOOTSTRAP_PRIVATEKEY:-0xac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80} # PUBLIC development key, account 0
-    volumes: ["bootstrap:/data"]
+      GP_PRIVATEKEY: ${BOOTSTRAP_PRIVATEKEY:-}
+    volumes: ["bootstrap:/data", "cluster:/cluster:ro"]
 
   migrate:
     <<: *app
-    command: [migrate]
-    environment: # only db and migrate get the owner's password
-      GP_DATABASEURL: postgres://postgres:${POSTGRES_PASSWORD:-development}@db:5432/gossip_price?sslmode=disable
+    command: [compose, migrate]
+    environment:
+      GP_DATABASEURL: postgres://postgres:${POSTGRES_PASSWORD:-}@db:5432/gossip_price?sslmode=disable&passfile=/passwords/owner/pgpass
       GP_NODEDATABASEURL: *node-database-url
+    volumes: ["owner-password:/passwords/owner:ro", "node-password:/passwords/node:ro"]
     healthcheck: {disable: true}
     depends_on:
       db: {condition: service_healthy}
-      bootstrap: {condition: service_started} # only so that the image is built first
 
   node1:
     <<: *node
     environment:
       <<: *node-settings
-      GP_PRIVATEKEY: ${NODE1_PRIVATEKEY:-0x59c6995e998f97a5a0044966f0945389dc9e86dae88c7a8412f4603b6b78690d} # PUBLIC development key, account 1
+      GP_PRIVATEKEY: ${NODE1_PRIVATEKEY:-}
     ports: ["127.0.0.1:${NODE1_PORT:-9001}:9000"]
-    volumes: ["node1:/data"]
+    volumes: ["node1:/data", "cluster:/cluster:ro", "node-password:/passwords/node:ro"]
 
   node2:
     <<: *node
     environment:
       <<: *node-settings
-      GP_PRIVATEKEY: ${NODE2_PRIVATEKEY:-0x5de4111afa1a4b94908f83103eb1f1706367c2e68ca870fc3fb9a804cdab365a} # PUBLIC development key, account 2
+      GP_PRIVATEKEY: ${NODE2_PRIVATEKEY:-}
     ports: ["127.0.0.1:${NODE2_PORT:-9002}:9000"]
-    volumes: ["node2:/data"]
+    volumes: ["node2:/data", "cluster:/cluster:ro", "node-password:/passwords/node:ro"]
 
   node3:
     <<: *node
     environment:
       <<: *node-settings
-      GP_PRIVATEKEY: ${NODE3_PRIVATEKEY:-0x7c852118294e51e653712a81e05800f419141751be58f605c371e15141b007a6} # PUBLIC development key, account 3
+      GP_PRIVATEKEY: ${NODE3_PRIVATEKEY:-}
     ports: ["127.0.0.1:${NODE3_PORT:-9003}:9000"]
-    volumes: ["node3:/data"]
+    volumes: ["node3:/data", "cluster:/cluster:ro", "node-password:/passwords/node:ro"]
 
   node4:
     <<: *node
     environment:
       <<: *node-settings
-      GP_PRIVATEKEY: ${NODE4_PRIVATEKEY:-0x47e179ec197488593b187f80a00eb0da91f1b9d0b13f8733639f19c30a34926a} # PUBLIC development key, account 4
+      GP_PRIVATEKEY: ${NODE4_PRIVATEKEY:-}
     ports: ["127.0.0.1:${NODE4_PORT:-9004}:9000"]
-    volumes: ["node4:/data"]
+    volumes: ["node4:/data", "cluster:/cluster:ro", "node-password:/passwords/node:ro"]
 
   replay: # docker-compose --profile offline up -d
     <<: *app
@@ -207,8 +271,17 @@ services:
   grafana:
     image: ${GRAFANA_IMAGE:-grafana/grafana:12.4.15@sha256:2894082f6cf7081aefdc1389265c04000812309208c190d75e8c65f7a30e4b7e}
     profiles: [monitoring]
+    entrypoint: # Grafana reads the variable only when its volume is new
+      - sh
+      - -ec
+      - |
+        GF_SECURITY_ADMIN_PASSWORD=$${GF_SECURITY_ADMIN_PASSWORD:-$$(cat /passwords/grafana/password)}
+        if [ -e /var/lib/grafana/grafana.db ]; then
+          printenv GF_SECURITY_ADMIN_PASSWORD | grafana cli admin reset-admin-password --password-from-stdin
+        fi
+        exec /run.sh
     environment:
-      GF_SECURITY_ADMIN_PASSWORD: ${GRAFANA_PASSWORD:-development} # viewing needs no login
+      GF_SECURITY_ADMIN_PASSWORD: ${GRAFANA_PASSWORD:-} # viewing needs no login
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer
       GF_ANALYTICS_REPORTING_ENABLED: "false"
@@ -224,10 +297,17 @@ services:
       - ./deploy/grafana/provisioning:/etc/grafana/provisioning:ro
       - ./deploy/grafana/dashboards:/etc/grafana/dashboards:ro
       - grafana:/var/lib/grafana
+      - grafana-password:/passwords/grafana:ro
     logging: *logging
+    depends_on:
+      setup: {condition: service_completed_successfully}
 
 volumes:
   db:
+  cluster:
+  owner-password:
+  node-password:
+  grafana-password:
   bootstrap:
   node1:
   node2:

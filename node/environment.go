@@ -15,7 +15,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/source"
-	"github.com/gossip-price/gossip-price/node/internal/devkeys"
 )
 
 // environment holds what every component needs: the settings, key, clock and logger. Only the roster file's
@@ -40,9 +39,6 @@ func loadEnvironment(ctx context.Context, cfg config.Config, parts Parts) (envir
 	}
 	policy := Policy(cfg)
 	cfg.Signers = policy.Roster // sorted, because nodes may list the members in any order
-	if names := devkeys.Names(cfg.Signers); cfg.Roster == nil && len(names) > 0 {
-		policy.Dated = policy.Members().WithNames(names)
-	}
 	for _, warning := range cfg.Warnings() {
 		if isInFeedsFile := strings.HasPrefix(warning, cfg.FeedsFile+":"); isInFeedsFile {
 			parts.Log.Warn("unsafe source", "detail", warning)

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Tests the Compose cluster end to end with the commands in README.md and docs/guides/compose.md: rows appear
 # and verify, the nodes can't modify them, and prices survive a node failure and a restore. Meanwhile,
-# test/docs/services.sh runs relays and mirrors, and test/docs/generated.sh follows the guide in the directories that
-# releases generated. With FULL=true, it then replaces a member of a network created by `org new`, without a restart,
-# while test/docs/consortium.sh founds and changes a network of independent parties.
+# test/docs/services.sh runs relays and mirrors, test/docs/generated.sh follows the guide in the directories that
+# releases generated, and test/docs/upgraded.sh upgrades the release's cluster. With FULL=true, it then replaces a member
+# of a network created by `org new`, without a restart, while test/docs/consortium.sh founds and changes a network of
+# independent parties.
 # usage: [OFFLINE=1] [FULL=true] scripts/compose-e2e.sh
 #
 # It uses recorded prices. Without an image registry, or with OFFLINE=1, scripts/offline-images.sh builds the
@@ -14,10 +15,10 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
 . scripts/lib.sh
 
-readonly QUORUM=3 ROWS_WAIT=120 # seconds to wait for new rows, which normally take 20 s
+readonly ROWS_WAIT=120 # seconds to wait for new rows, which normally take 20 s
 
 # Use a unique project name and free ports, so as not to disturb the user's own cluster.
-export COMPOSE_PROJECT_NAME="gossip-price-e2e-$$" GOSSIP_PRICE_IMAGE=gossip-price:e2e GP_MINIMUMSIGNERCOUNT=$QUORUM
+export COMPOSE_PROJECT_NAME="gossip-price-e2e-$$" GOSSIP_PRICE_IMAGE=gossip-price:e2e
 export COMPOSE_PROFILES=offline GP_PRICEURL=http://replay:8080 GP_SOURCES=coinbase,kraken,bitstamp,gemini
 export DB_PORT=0 NODE1_PORT=0 NODE2_PORT=0 NODE3_PORT=0 NODE4_PORT=0
 
@@ -26,6 +27,7 @@ started= # set once there may be containers to remove
 workdir= # a copy of the project, with its own .env
 services=   # PID of test/docs/services.sh
 generated=  # PID of test/docs/generated.sh
+upgraded=   # PID of test/docs/upgraded.sh
 consortium= # PID of test/docs/consortium.sh
 backed_up=  # rows that the backup contains
 stored=     # the pairs and rounds that had a row before the last restore
@@ -79,9 +81,9 @@ postgres_image() { echo "${POSTGRES_IMAGE:-$(sed -n 's/^POSTGRES_IMAGE=//p' .env
 
 # verify_rows checks every stored row in a container without a network, a database or settings.
 verify_rows() {
-  follow docs/guides/prices.md 'docker-compose exec -T node1 gossip-price config' >&2
+  follow docs/guides/prices.md 'docker cp' >&2
   docker-compose exec -T node1 /gossip-price prices --json --all </dev/null |
-    docker run --rm -i --network none "$GOSSIP_PRICE_IMAGE" verify --signers "$(cat roster.txt)" --quorum "$QUORUM" |
+    docker run --rm -i --network none -v "$PWD/roster.txt:/roster.txt:ro" "$GOSSIP_PRICE_IMAGE" verify --signers /roster.txt |
     tail -n 2 >&2
   [ "$(sql 'SELECT count(*) - count(DISTINCT (round_time, pair)) FROM prices')" = 0 ] || die "a round has two rows for a pair"
 }
@@ -147,13 +149,33 @@ check_audit() {
 
 # check_node_role checks that the nodes' database role can only insert and read rows.
 check_node_role() {
-  local statement output
+  local statement output password
+  password=$(docker-compose run --rm --no-deps -T --entrypoint cat db-volume /volumes/node-password/password </dev/null)
   for statement in 'DELETE FROM prices' 'UPDATE prices SET price = 1' 'TRUNCATE prices' 'DROP TABLE prices' \
     "COPY prices TO PROGRAM 'cat'" 'SELECT * FROM pg_authid' 'CREATE TABLE mine (id text)'; do
-    output=$(docker-compose exec -T -e PGPASSWORD=development db psql -h db -U gossip_price_node -d gossip_price -c "$statement" </dev/null 2>&1) &&
+    output=$(docker-compose exec -T -e "PGPASSWORD=$password" db psql -h db -U gossip_price_node -d gossip_price -c "$statement" </dev/null 2>&1) &&
       die "the nodes' role is allowed to run: $statement"
     grep -qE 'permission denied|must be owner' <<<"$output" || die "$statement as the nodes' role: $output"
   done
+}
+
+# secrets prints the generated keys and passwords, each after the name of its file.
+secrets() {
+  docker-compose run --rm --no-deps -T --user 10001 --entrypoint sh db-volume \
+    -c 'cd /volumes && grep . */node.key */password' </dev/null
+}
+
+# check_secrets checks that all secrets differ, that none is logged, and that a node can read only its own.
+check_secrets() {
+  local values mounts
+  values=$(secrets | cut -d: -f2 | sort -u)
+  [ "$(wc -l <<<"$values")" = 8 ] || die "want 5 keys and 3 passwords that all differ, got: $values"
+  grep -xF "$(follow docs/guides/compose.md 'docker-compose exec -T db cat' | tr -d '\r')" <<<"$values" >/dev/null ||
+    die "the guide doesn't print the owner's password"
+  ! docker-compose logs --no-color | grep -F "$values" || die "a secret is in the logs"
+  mounts=$(docker inspect -f '{{range .Mounts}}{{println .Name .RW}}{{end}}' "$(docker-compose ps -q node1)" |
+    sed -n "s/^${COMPOSE_PROJECT_NAME}_//p" | LC_ALL=C sort | paste -sd ,)
+  [ "$mounts" = 'cluster false,node-password false,node1 true' ] || die "node1 mounts these volumes: $mounts"
 }
 
 # check_limits checks the containers' memory limits and privileges.
@@ -215,17 +237,17 @@ check_failed_upgrade() {
 }
 
 add_fifth_node() {
-  local key since
+  local key
   key=$(docker-compose run --rm --no-deps -T bootstrap keygen </dev/null)
   block docs/guides/compose.md '# docker-compose.yaml' |
-    sed -i -e '/^services:/r /dev/stdin' -e '/^volumes:/a\  node5:' \
-      -e "/^  GP_SIGNERS:/s/}/,$(grep -oE '0x\w{40}\b' <<<"$key")}/" docker-compose.yaml
+    sed -i -e '/^services:/r /dev/stdin' -e '/^volumes:/a\  node5:' docker-compose.yaml
+  echo "EXTRA_SIGNERS=$(grep -oE '0x\w{40}\b' <<<"$key")" >>.env
   echo "NODE5_PRIVATEKEY=$(grep -oE '[0-9a-f]{64}' <<<"$key")" >>.env
   GP_MINIMUMSIGNERCOUNT=4 docker-compose up -d >&2
   wait_for 60 "node4 has started" docker-compose exec -T node4 /gossip-price healthcheck </dev/null
   docker-compose stop node4 >&2 # the quorum now depends on node5
-  since=$(sql 'SELECT now()')
-  wait_for "$ROWS_WAIT" "a fifth node signs" rows_reach 1 "WHERE round_time > '$since'"
+  wait_for "$ROWS_WAIT" "a fifth node signs" rows_reach 1 "WHERE sign_data::text ILIKE '%$(sed -n 's/^EXTRA_SIGNERS=//p' .env)%'"
+  verify_rows
 }
 
 # change_members starts a network from `org new` instead of the cluster, and replaces node1 with node5.
@@ -272,7 +294,7 @@ check_other_deployments() {
 clean_up() {
   local status=$? script
   trap - EXIT
-  for script in $services $generated $consortium; do wait "$script" 2>/dev/null || true; done # they need Docker to clean up
+  for script in $services $generated $upgraded $consortium; do wait "$script" 2>/dev/null || true; done # they need Docker to clean up
   if [ -n "$started" ]; then
     [ "$status" = 0 ] || docker-compose logs --no-color --tail=40 >&2 || true
     docker-compose down -v --remove-orphans --timeout 10 >/dev/null 2>&1 || say "docker-compose down failed"
@@ -287,7 +309,7 @@ clean_up() {
 }
 
 main() {
-  local since service
+  local since service generated_secrets
   trap clean_up EXIT
   if ! find_engine; then
     skipped "the Compose cluster, because Docker is not running and can't be installed here"
@@ -324,10 +346,15 @@ main() {
   services=$!
   POSTGRES_IMAGE=$(postgres_image) test/docs/generated.sh &
   generated=$!
+  POSTGRES_IMAGE=$(postgres_image) test/docs/upgraded.sh &
+  upgraded=$!
   check_node_role
+  check_secrets
   check_limits
   check_feeds
+  generated_secrets=$(secrets)
   restore new-volume
+  [ "$(secrets)" = "$generated_secrets" ] || die "down and up changed a key or a password"
   since=$(sql 'SELECT now()')
   follow docs/guides/compose.md '(for n in' >&2
   follow docs/guides/upgrade.md 'docker-compose run --rm' >&2
@@ -354,6 +381,7 @@ main() {
   done
   wait "$services" || die "test/docs/services.sh failed; see its messages above"
   if [ "${FULL:-}" = true ]; then check_other_deployments; fi
+  wait "$upgraded" || die "test/docs/upgraded.sh failed; see its messages above"
   wait "$generated" || die "test/docs/generated.sh failed; see its messages above"
   say "passed in $SECONDS s"
 }

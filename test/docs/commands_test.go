@@ -43,7 +43,7 @@ func TestEveryCodeBlockIsRunByATest(t *testing.T) {
 	var calls [][]string
 	for _, script := range []string{
 		"test/docs/follow.sh", "test/docs/consortium.sh", "test/docs/services.sh", "test/docs/generated.sh",
-		"scripts/clients.sh", "scripts/compose-e2e.sh", "scripts/kubernetes.sh",
+		"test/docs/upgraded.sh", "scripts/clients.sh", "scripts/compose-e2e.sh", "scripts/kubernetes.sh",
 		"scripts/kubernetes/network.sh", "scripts/kubernetes/readers.sh",
 	} {
 		calls = append(calls, run.FindAllStringSubmatch(read(t, script), -1)...)

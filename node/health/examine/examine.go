@@ -172,7 +172,8 @@ func (e *examination) checkSettings(context.Context) []health.Check {
 			return checkname.In(c.Name, checkname.Membership, checkname.DevelopmentKey)
 		})
 	}
-	if !e.cfg.Bootstrap && len(e.cfg.BootstrapAddr) == 0 && policy.At(e.now()).Quorum > 1 {
+	// A running node reports on its peers itself. Under Compose, it has an address that doctor's environment doesn't.
+	if e.running == nil && !e.cfg.Bootstrap && len(e.cfg.BootstrapAddr) == 0 && policy.At(e.now()).Quorum > 1 {
 		checks = append(checks, withAdvice(warned("bootstrap", "GP_BOOTSTRAPADDR is unset"),
 			"This node can dial only the peers it remembers from its last run.",
 			"Set GP_BOOTSTRAPADDR to the address of a bootstrap node.")...)

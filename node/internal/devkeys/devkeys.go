@@ -3,7 +3,6 @@ package devkeys
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
@@ -18,18 +17,3 @@ var accounts = []string{
 
 // Has reports whether a is one of the accounts.
 func Has(a signing.Address) bool { return slices.Contains(accounts, a.String()) }
-
-// Names names the accounts among members as docker-compose.yaml does, where nodeN has account N. Account 0 is its
-// bootstrap node, so a network in which that one is a member numbers its nodes differently, and gets no names.
-func Names(members []signing.Address) map[signing.Address]string {
-	names := map[signing.Address]string{}
-	for _, member := range members {
-		switch account := slices.Index(accounts, member.String()); {
-		case account == 0:
-			return nil
-		case account > 0:
-			names[member] = "node" + strconv.Itoa(account)
-		}
-	}
-	return names
-}

@@ -1,0 +1,139 @@
+package compose
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
+)
+
+// notice is how long before a change the roster is written. Running nodes reload it within 10 s.
+const notice = 15 * time.Second
+
+// term is a quorum, and the members with their names.
+type term struct {
+	members map[signing.Address]string
+	quorum  int
+}
+
+// lines is the content of a roster file.
+type lines struct {
+	quorums []roster.QuorumLine // earliest first
+	members []roster.MemberLine
+}
+
+// createRoster writes the first roster. The members that the journals record keep the rounds that they have signed, and
+// no later one. The new members share the last of those rounds, or the nodes would report a lost quorum until it ends.
+// While a node is running, the error wraps global.ErrInUse.
+func (v volumes) createRoster(ctx context.Context, log io.Writer, network string, wanted term) error {
+	past, last, err := v.readJournals(ctx, network)
+	if err != nil {
+		return err
+	}
+	return v.writeRoster(log, past.followedBy(wanted, last, last.Add(time.Second)), last)
+}
+
+// updateRoster schedules a change if the roster ends with other members or another quorum than the wanted ones.
+func (v volumes) updateRoster(log io.Writer, wanted term, now time.Time) error {
+	text, err := os.ReadFile(v.roster())
+	if err != nil {
+		return err
+	}
+	current, err := roster.Parse(bytes.NewReader(text), wanted.quorum)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", v.roster(), err)
+	}
+	periods := current.Periods()
+	last := periods[len(periods)-1]
+	members := slices.SortedFunc(maps.Keys(wanted.members), signing.Address.Compare)
+	if last.Equal(roster.Term{Members: members, Quorum: wanted.quorum}) {
+		return nil
+	}
+	past := lines{quorums: current.QuorumLines(), members: current.MemberLines()}
+	at := later(now.Add(notice), last.From.Add(time.Second)).Truncate(time.Second)
+	return v.writeRoster(log, past.followedBy(wanted, at, at), at)
+}
+
+// writeRoster writes a roster, if nodes can use it from the given time on.
+func (v volumes) writeRoster(log io.Writer, content lines, from time.Time) error {
+	text := content.String()
+	parsed, err := roster.Parse(strings.NewReader(text), 0)
+	if err == nil {
+		err = parsed.Check(from)
+	}
+	if err != nil {
+		return fmt.Errorf("check GP_MINIMUMSIGNERCOUNT and the nodes' keys: %w", err)
+	}
+	if err := write(v.roster(), text); err != nil {
+		return err
+	}
+	fmt.Fprintf(log, "wrote %s:\n%s", v.roster(), text)
+	return nil
+}
+
+// followedBy returns lines that end with the wanted term. Its new members start at join. The other members leave at
+// end, which is also when the quorum changes.
+func (l lines) followedBy(wanted term, join, end time.Time) lines {
+	next := lines{quorums: slices.Clone(l.quorums)}
+	if len(l.quorums) == 0 {
+		next.quorums = []roster.QuorumLine{{Count: wanted.quorum}}
+	} else if l.quorums[len(l.quorums)-1].Count != wanted.quorum {
+		next.quorums = append(next.quorums, roster.QuorumLine{Count: wanted.quorum, From: end})
+	}
+	joining := maps.Clone(wanted.members)
+	for _, line := range l.members {
+		if _, stays := wanted.members[line.Address]; line.Until.IsZero() && stays {
+			delete(joining, line.Address)
+		} else if line.Until.IsZero() {
+			line.Until = end
+		}
+		line.Comment = wanted.members[line.Address] // a former member's name passes to its successor
+		next.members = append(next.members, line)
+	}
+	for address, name := range joining {
+		next.members = append(next.members, roster.MemberLine{Address: address, From: join, Comment: name})
+	}
+	slices.SortFunc(next.members, func(a, b roster.MemberLine) int {
+		return cmp.Or(a.From.Compare(b.From), cmp.Compare(a.Comment, b.Comment), a.Address.Compare(b.Address))
+	})
+	return next
+}
+
+func (l lines) String() string {
+	var text strings.Builder
+	for _, q := range l.quorums {
+		fmt.Fprintf(&text, "quorum=%d%s\n", q.Count, date("from", q.From))
+	}
+	for _, m := range l.members {
+		text.WriteString(m.Address.String() + date("from", m.From) + date("until", m.Until))
+		if m.Comment != "" {
+			text.WriteString(" # " + m.Comment)
+		}
+		text.WriteString("\n")
+	}
+	return text.String()
+}
+
+func date(option string, t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return " " + option + "=" + global.RFC3339(t)
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
