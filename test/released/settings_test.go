@@ -48,6 +48,17 @@ func checkSettings(t *testing.T, dir string, settings []string, want map[string]
 	}
 }
 
+// checkRejected checks that today's doctor rejects the settings in dir, with a message that has the given facts.
+func checkRejected(t *testing.T, dir string, settings []string, facts ...string) {
+	t.Helper()
+	check := doctor(t, currentProgram(t), dir, settings)["settings"]
+	for _, fact := range facts {
+		if check.State != "failing" || !strings.Contains(check.Detail, fact) {
+			t.Errorf("settings check = %+v, want a failure that mentions %q", check, fact)
+		}
+	}
+}
+
 // currentSettings returns what today's "config --json" prints in dir.
 func currentSettings(t *testing.T, dir string, settings []string) map[string]string {
 	t.Helper()

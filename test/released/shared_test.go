@@ -38,10 +38,7 @@ func TestSharedFeedsMemberKeepsFingerprintSettingsAndPrices(t *testing.T) {
 func TestSharedFeedsMemberIsToldToPrefixItsSecrets(t *testing.T) {
 	t.Parallel()
 	member, _ := latest.restoreConsortium(t, "shared", "alpha")
-	check := doctor(t, currentProgram(t), member, recordedEnvironment(t, member))["settings"]
-	if check.State != "failing" || !strings.Contains(check.Detail, "FEED_FUND_TOKEN") || !strings.Contains(check.Detail, "node.env") {
-		t.Errorf("settings check = %+v, want a failure that asks for FEED_FUND_TOKEN in node.env", check)
-	}
+	checkRejected(t, member, recordedEnvironment(t, member), "FEED_FUND_TOKEN", "node.env")
 }
 
 func TestSharedFeedsChangeTakesEffectOnceAccepted(t *testing.T) {
