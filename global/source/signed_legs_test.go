@@ -58,7 +58,8 @@ func TestPairKeepsTheFirstRuleUnlessAnotherPairConvertsWithIt(t *testing.T) {
 	for pairs, want := range map[[2]price.Pair]string{{"USDT-USD", "USDT-USD"}: "1.005", {"USDT-USD", "ETH-USD"}: "1"} {
 		synctest.Test(t, func(t *testing.T) {
 			config := source.Config{Pairs: pairs[:], Sources: strings.Fields("coinbase kraken bitstamp binance:USDT")}
-			newTestMarket(t, config, newBooks("coinbase: USDT-USD=1.005; kraken bitstamp: USDT-USD=1").ServeHTTP).expect(t, "USDT-USD", want)
+			b := newBooks("coinbase: USDT-USD=1.005; kraken bitstamp: USDT-USD=1")
+			newTestMarket(t, config, b.ServeHTTP).expect(t, "USDT-USD", want)
 		})
 	}
 }
