@@ -163,6 +163,7 @@ func startStuck(t *testing.T, line string) *stuckProcess {
 		"GP_APIADDR=127.0.0.1:0", "GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0",
 		"GP_PRICEURL=http://" + server, "GP_SOURCES=coinbase", "GP_FETCHPRICEINTERVAL=1s",
 		"GP_RELAYRPC=http://" + server, "GP_RELAYNODES=http://" + server, "GP_RELAYCONTRACT=" + address,
+		"GP_RELAYMAXFEE=50", "GP_RELAYMAXSPEND=1",
 	}
 	p.Stdin = p.fifo
 	p.Stdout = fullPipe(t)

@@ -53,6 +53,8 @@ func minimalRelayEnv() map[string]string {
 	return map[string]string{
 		"GP_RELAYRPC":           "https://rpc.example",
 		"GP_RELAYCONTRACT":      anvil,
+		"GP_RELAYMAXFEE":        "50",
+		"GP_RELAYMAXSPEND":      "0.05",
 		"GP_MINIMUMSIGNERCOUNT": "1",
 	}
 }

@@ -87,10 +87,21 @@ func (d Defaults) LoadRelay() (Config, Relay, error) {
 	return c, relay, nil
 }
 
+// The relay's limits have no default, because only the operator knows the chain and the budget. "Budget for a crash" in
+// docs/guides/relay.md derives the suggested values.
+const (
+	wantMaxFee = "set the highest gas price that the relay may pay, in gwei. The contract's price freezes while gas " +
+		"costs more. On Ethereum, 1500 covers the recorded crashes (see docs/guides/relay.md)"
+	wantMaxSpend = "set the most that the relay may spend per day, in the native token. The contract's price freezes " +
+		"once that is spent. On Ethereum, 25 covers the recorded crashes for one pair, and 150 for 20 pairs " +
+		"(see docs/guides/relay.md)"
+)
+
 func (p *parser) relay(r *rawRelay, node *Config) Relay {
-	p.require(&r.RelayRPC, "want an http or https URL")
+	p.require(&r.RelayRPC, wantURL)
 	p.require(&r.RelayContract, roster.WantAddress)
-	p.warnOfMistypedList(&r.RelayRPC)
+	p.require(&r.RelayMaxFee, wantMaxFee)
+	p.require(&r.RelayMaxSpend, wantMaxSpend)
 	remoteKey := p.remoteKey(&r.RelayRemoteKey, &r.RelayKeyFile, &r.RelayKeyPassword_File)
 	threshold, thresholds := p.thresholds(&r.RelayThreshold, node.Pairs)
 	return Relay{

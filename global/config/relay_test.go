@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 // A node that shares the relay's environment must ignore the relay's settings, even invalid ones.
 func TestLoadRelayAppliesDefaultsAndValidates(t *testing.T) {
 	t.Setenv("HOME", home)
-	good := map[string]string{"GP_RELAYRPC": "https://rpc.example/" + secretPassword, "GP_RELAYCONTRACT": anvil}
+	good := minimalRelayEnv()
+	good["GP_RELAYRPC"] += "/" + secretPassword
 	if _, err := load(t, good); err != nil {
 		t.Fatalf("Load with a relay's settings: got %v, want no error", err)
 	}
@@ -34,8 +36,8 @@ func TestLoadRelayAppliesDefaultsAndValidates(t *testing.T) {
 		"GP_RELAYTHRESHOLD": {"0%", "1"},
 		"GP_RELAYHEARTBEAT": {"0", "25h"},
 		"GP_RELAYOTHERS":    {"0x12", anvil + "," + anvil},
-		"GP_RELAYMAXFEE":    {"0", "-1", "much", "1000000001"},
-		"GP_RELAYMAXSPEND":  {"0", "1,000", "1000000001"},
+		"GP_RELAYMAXFEE":    {"", "0", "-1", "much", "1000000001"},
+		"GP_RELAYMAXSPEND":  {"", "0", "1,000", "1000000001"},
 	} {
 		for _, bad := range values {
 			env := map[string]string{name: bad}
@@ -56,11 +58,24 @@ func TestLoadRelayAppliesDefaultsAndValidates(t *testing.T) {
 	}
 }
 
+func TestOnlyARelayRequiresItsLimits(t *testing.T) {
+	t.Setenv("HOME", home)
+	const rpc = "https://rpc.example"
+	mustLoad(t, map[string]string{"GP_RELAYRPC": rpc, "GP_RELAYCONTRACT": anvil})
+	const want = "GP_RELAYMAXFEE…1500…\n  GP_RELAYMAXSPEND…25"
+	if _, _, err := config.LoadRelay(); err == nil || !message.Mentions(err.Error(), want) {
+		t.Errorf("LoadRelay without limits: got %v, want %s", err, want)
+	}
+	if got, err := config.RelayRPC(); got != rpc || err != nil {
+		t.Errorf("RelayRPC without limits = %q, %v, want %s", got, err, rpc)
+	}
+}
+
 // A relay often shares a node's environment, and must not spend from the node's key.
 func TestRelayNeverUsesTheNodesKeyFile(t *testing.T) {
 	t.Setenv("HOME", home)
 	mustLoad(t, map[string]string{
-		"GP_RELAYRPC": "https://rpc.example", "GP_RELAYCONTRACT": anvil,
+		"GP_RELAYRPC": "https://rpc.example", "GP_RELAYCONTRACT": anvil, "GP_RELAYMAXFEE": "50", "GP_RELAYMAXSPEND": "0.05",
 		"GP_KEYFILE": "/node.key", "GP_KEYPASSWORD_FILE": "/node.password",
 	})
 	_, r, err := config.LoadRelay()

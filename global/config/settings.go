@@ -70,8 +70,8 @@ type rawRelay struct {
 	RelayThreshold        variable `defaultValue:"0.5%" desc:"Push a price when it differs from the contract's price by at least this percentage. Pairs can have their own, as in 0.5%,USDC-USD=0.1%."`
 	RelayHeartbeat        variable `defaultValue:"1h" desc:"Push a price, even if it has not moved, when the contract's price is this old."`
 	RelayOthers           variable `desc:"Comma-separated account addresses of the contract's other relays. Relays that list each other take turns."`
-	RelayMaxFee           variable `defaultValue:"50" desc:"Maximum fee per unit of gas, in gwei. The relay pushes nothing while gas costs more."`
-	RelayMaxSpend         variable `defaultValue:"0.05" desc:"Maximum gas spend per UTC day, in the chain's native token (such as ETH)."`
+	RelayMaxFee           variable `desc:"Maximum fee per unit of gas, in gwei. The relay pushes nothing while gas costs more. Required (see docs/guides/relay.md)."`
+	RelayMaxSpend         variable `desc:"Maximum gas spend per UTC day, in the chain's native token (such as ETH). Required (see docs/guides/relay.md)."`
 }
 
 // Setting describes one environment variable.

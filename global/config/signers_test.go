@@ -95,6 +95,8 @@ func TestRelayGetsSignersFile(t *testing.T) {
 			"GP_MINIMUMSIGNERCOUNT": "1",
 			"GP_RELAYRPC":           "https://rpc.example",
 			"GP_RELAYCONTRACT":      anvil2,
+			"GP_RELAYMAXFEE":        "50",
+			"GP_RELAYMAXSPEND":      "0.05",
 		})
 		_, relay, err := config.LoadRelay()
 		if err != nil || relay.SignersFile != want || relay.MinimumSignerCount != 1 {

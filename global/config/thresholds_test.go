@@ -16,7 +16,7 @@ func loadThresholds(t *testing.T, text string) (config.Config, config.Relay, err
 	t.Helper()
 	t.Setenv("HOME", home)
 	mustLoad(t, map[string]string{
-		"GP_RELAYRPC": "https://rpc.example", "GP_RELAYCONTRACT": anvil,
+		"GP_RELAYRPC": "https://rpc.example", "GP_RELAYCONTRACT": anvil, "GP_RELAYMAXFEE": "50", "GP_RELAYMAXSPEND": "0.05",
 		"GP_PAIRS": "ETH-USD,USDC-USD,1INCH-USD", "GP_RELAYTHRESHOLD": text,
 	})
 	return config.LoadRelay()

@@ -19,19 +19,34 @@ const (
 
 	mustEscape = "special characters in the user name and password must be escaped: " +
 		"want %40 for @, %23 for #, %2F for /, %3F for ?, %25 for %, %20 for a space, and so on"
+	severalURLs = "seems to contain several URLs, and one server must not get another's API key: " +
+		"want one URL, or commas between the URLs where a list is allowed. " +
+		"Within a URL, write %2C for a comma, %3B for ;, %7C for |, %20 for a space, and %3A// for another ://"
 )
 
 var (
 	libpqKeyword  = regexp.MustCompile(`^\w+\s*=`)
 	secondAt      = regexp.MustCompile(`^\w+://[^/@]*@[^/?]*@`)
 	userInfo      = regexp.MustCompile(`://[^/@]*@`)
-	secondURL     = regexp.MustCompile(`[\s;]https?://`)
+	secondURL     = regexp.MustCompile(`[\s,;|]https?://`)
+	beforeHost    = regexp.MustCompile(`^\w+://([^/?#@]*@)?`)
+	listSyntax    = regexp.MustCompile(`[,;|\pZ]|:/`)
 	variableInURL = regexp.MustCompile(`\$\{\w+\}|\$[A-Za-z_(][^@]*$`)
 	postgresParts = regexp.MustCompile(`(?is)^(postgres(?:ql)?://(?:[^/?#]*@)?)([^/?#]*)(.*)$`)
 )
 
-// HTTPURL parses an http or https URL, which must have a host. Errors never include any part of the URL.
+// HTTPURL parses the http or https URL of one server. It rejects any unescaped separator or second scheme, because a
+// mistyped list is often a valid URL, whose first server would receive the rest. Errors never include any part of the URL.
 func HTTPURL(text string) (string, error) {
+	text, err := RequestURL(text)
+	if listSyntax.MatchString(beforeHost.ReplaceAllString(text, "")) {
+		return "", malformedf("%s", severalURLs)
+	}
+	return text, err
+}
+
+// RequestURL is like HTTPURL for a request to an API, whose parameters may be lists, as in ?ids=bitcoin,ethereum.
+func RequestURL(text string) (string, error) {
 	text = Trim(text)
 	u, err := parseURL(text, wantHTTP)
 	if err != nil {
@@ -129,7 +144,7 @@ func parseURL(text, want string) (*url.URL, error) {
 	u, err := SplitURL(text)
 	switch {
 	case secondURL.MatchString(text):
-		return nil, malformedf("contains several URLs: want one URL, or commas between the URLs of a list")
+		return nil, malformedf("%s", severalURLs)
 	case err == nil && !strings.Contains(u.Host, "$"):
 		return u, nil
 	case variableInURL.MatchString(text):

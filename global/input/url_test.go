@@ -40,6 +40,45 @@ func TestHTTPURLAcceptsOnlyOneValidHTTPURL(t *testing.T) {
 	}
 }
 
+func TestHTTPURLRejectsAMistypedList(t *testing.T) {
+	t.Parallel()
+	for _, first := range []string{"https://a/SECRET", "https://a?key=SECRET", "https://me:SECRET@a/"} {
+		for _, rest := range []string{
+			",https://b/SECRET", ";https://b/SECRET", "https://b/SECRET", "/wss://b/SECRET", "&https:/b/SECRET",
+			",b/SECRET", ";me:SECRET@b", "|b/SECRET", " b/SECRET", "\u00a0b/SECRET",
+		} {
+			_, err := input.HTTPURL(first + rest)
+			if !namesCause(err, "several URLs") || strings.Contains(err.Error(), "SECRET") {
+				t.Errorf("HTTPURL(%q) returned %v, want an error about several URLs, without a secret", first+rest, err)
+			}
+		}
+	}
+}
+
+// The error says how to escape each character, and the server must then receive that character.
+func TestHTTPURLAcceptsEscapedSeparators(t *testing.T) {
+	t.Parallel()
+	const escaped, plain = "a%2Cb%3Bc%7Cd%20https%3A//e", "a,b;c|d https://e"
+	text, err := input.HTTPURL("https://me:a,b;c@proxy/" + escaped + "?to=" + escaped)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if u, err := url.Parse(text); err != nil || u.Path != "/"+plain || u.Query().Get("to") != plain {
+		t.Errorf("got %v (error: %v), want %q as the path and the parameter", u, err, plain)
+	}
+}
+
+func TestRequestURLAllowsAListOfValuesButNotOfURLs(t *testing.T) {
+	t.Parallel()
+	const values = "https://api/price?ids=bitcoin,ethereum&from=https://a"
+	if got, err := input.RequestURL(values); got != values {
+		t.Errorf("RequestURL(%q) = %q, %v, want it unchanged", values, got, err)
+	}
+	if _, err := input.RequestURL(values + "," + values); !namesCause(err, "several URLs") {
+		t.Errorf("RequestURL of two URLs returned %v, want an error about several URLs", err)
+	}
+}
+
 func TestStoreURLAcceptsOnlySQLiteAndPostgres(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{

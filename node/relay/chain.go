@@ -38,9 +38,12 @@ type Chain interface {
 // The URL is an HTTP or HTTPS one, or a list as in GP_RELAYRPC. With a single URL, only its context limits how long
 // a call takes. With a list, a call moves to the next provider after a third of the time that ctx has left.
 func DialCaller(ctx context.Context, url string) (bind.ContractCaller, error) {
-	urls := splitRPC(url)
+	urls, err := config.RPCURLs(url)
+	if err != nil {
+		return nil, err
+	}
 	if len(urls) == 1 {
-		connection, err := evmrpc.Dial(ctx, url, 0)
+		connection, err := evmrpc.Dial(ctx, urls[0], 0)
 		if err != nil {
 			return nil, err
 		}
@@ -63,20 +66,14 @@ func DialCaller(ctx context.Context, url string) (bind.ContractCaller, error) {
 
 // dial returns a relay's connection to the provider or providers in a value of GP_RELAYRPC.
 func dial(ctx context.Context, rpc string) (evmrpc.Connection, error) {
-	if urls := splitRPC(rpc); len(urls) > 1 {
-		return evmrpc.DialProviders(ctx, urls, providerTimeout)
-	}
-	return evmrpc.Dial(ctx, rpc, callTimeout)
-}
-
-// splitRPC returns the URLs in a value of GP_RELAYRPC. Any other text is left whole, because a program that embeds
-// a relay may pass whatever go-ethereum can dial.
-func splitRPC(rpc string) []string {
 	urls, err := config.RPCURLs(rpc)
 	if err != nil {
-		return []string{rpc}
+		return nil, err
 	}
-	return urls
+	if len(urls) > 1 {
+		return evmrpc.DialProviders(ctx, urls, providerTimeout)
+	}
+	return evmrpc.Dial(ctx, urls[0], callTimeout)
 }
 
 // chainClient has all the calls that a relay makes.

@@ -7,7 +7,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/ethereum/go-ethereum/rpc"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -36,9 +35,6 @@ func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version
 	connection, err := dial(ctx, settings.RPC)
 	if err != nil {
 		return fmt.Errorf("connect to GP_RELAYRPC: %w", contracts.PlainError(err, settings.RPC))
-	}
-	if single, ok := connection.(*rpc.Client); ok {
-		defer single.Close() // a program that embeds a relay may pass a WebSocket URL
 	}
 	server, err := api.Listen(ctx, api.Options{
 		Addr:        settings.APIAddr,

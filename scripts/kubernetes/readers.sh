@@ -46,7 +46,7 @@ update_contract() {
 # start_relay starts a relay that pushes every round, so that any interruption shows on the chain.
 start_relay() {
   printf 'GP_RELAY%s\n' "RPC='http://$MACHINE:8546,http://$MACHINE:8547'" "CONTRACT=$contract" \
-    NODES=http://prices:9000 "HEARTBEAT=$((ROUND / 2))s" MAXSPEND=5 >relay.env
+    NODES=http://prices:9000 "HEARTBEAT=$((ROUND / 2))s" MAXFEE=50 MAXSPEND=5 >relay.env
   follow docs/guides/kubernetes.md 'gossip-price keygen'
   send --value 10ether "$(gossip-price keygen --from relay1.key --json | jq -r .address)" >/dev/null
   wait_until_ready relay1

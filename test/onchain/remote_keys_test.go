@@ -130,7 +130,7 @@ DATA=$(gossip-price contract deploy roster.txt --network %s --interval %s --owne
 TX=$(cast send --unlocked --from $OWNER --async --create $DATA)
 GP_RELAYCONTRACT=$(cast receipt $TX contractAddress)`, cluster.Network, remoteRound))
 	n.start(fmt.Sprintf("'%s' GP_RELAYREMOTEKEY=%s GP_RELAYRPC=$ETH_RPC_URL GP_RELAYNODES=%s GP_RELAYHEARTBEAT=1s "+
-		"GP_RELAYMAXSPEND=1 GP_APIADDR=127.0.0.1:0 gossip-price relay",
+		"GP_RELAYMAXFEE=50 GP_RELAYMAXSPEND=1 GP_APIADDR=127.0.0.1:0 gossip-price relay",
 		strings.Join(key.Env, "' '"), key.Location, n.Nodes[3].URL))
 }
 

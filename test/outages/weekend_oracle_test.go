@@ -96,6 +96,8 @@ func startOracle(t *testing.T, feeds func(node string) string) *oracle {
 	t.Setenv("GP_RELAYNODES", strings.Join(urls, ","))
 	t.Setenv("GP_RELAYRPC", rpc)
 	t.Setenv("GP_RELAYCONTRACT", address.Hex())
+	t.Setenv("GP_RELAYMAXFEE", "50")
+	t.Setenv("GP_RELAYMAXSPEND", "0.05")
 	_, settings, err := config.LoadRelay()
 	must(t, err)
 	n.relay.serve = func(ctx context.Context) error { return relay.Serve(ctx, settings, n.relay.log, "test") }

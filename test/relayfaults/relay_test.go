@@ -43,6 +43,7 @@ func (tr *trial) startRelay(program string) *relay {
 		"GP_RELAYCONTRACT=" + tr.contract.address.Hex(),
 		"GP_RELAYTHRESHOLD=0.01%",
 		"GP_RELAYHEARTBEAT=" + heartbeat.String(),
+		"GP_RELAYMAXFEE=50",
 		"GP_RELAYMAXSPEND=1",
 	}, "relay")
 	r := &relay{url: "http://" + address, logFile: logFile}

@@ -25,7 +25,7 @@ type Request struct {
 // Request returns the source's request with the current values of its variables.
 func (s *Source) Request() (Request, error) {
 	e := &expansion{secrets: s.secrets}
-	address, urlErr := e.url(s.template.URL)
+	address, urlErr := e.url(s.template.URL, s.kind)
 	body, err := e.body(s.template.Body)
 	r := Request{URL: address, Header: http.Header{}, Body: body}
 	for name := range s.template.Header {
@@ -60,7 +60,7 @@ func (f *File) Hosts() map[string][]string {
 }
 
 // parseRequest validates a request with the current values of its variables, and returns it unexpanded.
-func (p *parser) parseRequest(address, headers, body value) Request {
+func (p *parser) parseRequest(kind sourceKind, address, headers, body value) Request {
 	e := &expansion{secrets: p.secrets}
 	template := func(v value, expand func(string) (string, error)) string {
 		return scalar(&p.document, v, func(text string) (string, error) {
@@ -68,7 +68,8 @@ func (p *parser) parseRequest(address, headers, body value) Request {
 			return text, err
 		})
 	}
-	r := Request{URL: template(address, e.url), Header: http.Header{}, Body: template(body, e.body)}
+	url := func(text string) (string, error) { return e.url(text, kind) }
+	r := Request{URL: template(address, url), Header: http.Header{}, Body: template(body, e.body)}
 	for _, m := range p.members(headers, maxItems) {
 		m.key = headers.key // after a missing colon, the name is the secret
 		if !httpguts.ValidHeaderFieldName(m.name) || m.node.Kind != yaml.ScalarNode {
@@ -80,16 +81,20 @@ func (p *parser) parseRequest(address, headers, body value) Request {
 	return r
 }
 
-func (e *expansion) url(text string) (string, error) {
+func (e *expansion) url(text string, kind sourceKind) (string, error) {
 	if strings.ContainsAny(placeholder.ReplaceAllString(secret.ReplaceAllString(text, ""), ""), "{}") {
 		return "", errors.New("unknown placeholder: want {BASE}, {QUOTE}, {base}, {quote} or ${VARIABLE}")
 	}
 	if e.lookUp == nil && strings.HasPrefix(text, "${") {
 		text = "https://" + text
 	}
+	parse := input.HTTPURL
+	if kind == apiSource {
+		parse = input.RequestURL
+	}
 	text, err := e.expand(text, true)
 	if err == nil {
-		_, err = input.HTTPURL(placeholder.ReplaceAllString(text, "x"))
+		_, err = parse(placeholder.ReplaceAllString(text, "x"))
 	}
 	return strings.ReplaceAll(input.Trim(text), " ", "%20"), err // net/http would send a query's spaces as they are
 }

@@ -28,6 +28,7 @@ type Source struct {
 	Contract *Contract
 	Pool     *pool.Pool
 
+	kind     sourceKind
 	template Request // with each ${NAME} unexpanded, so that a secret can be rotated
 	secrets  *secrets
 	// Whether the price is the same for every base, or for every quote. Both are false for an invalid source.
@@ -88,7 +89,8 @@ func (p *parser) addSource(v value) {
 	kind := p.kindOf(v)
 	keys := p.fields(v, slices.Concat(kind.keys(), sharedKeys)...)
 	s := &Source{
-		template: p.parseRequest(cmp.Or(keys["url"], keys["rpc"]), keys["headers"], keys["body"]),
+		kind:     kind,
+		template: p.parseRequest(kind, cmp.Or(keys["url"], keys["rpc"]), keys["headers"], keys["body"]),
 		secrets:  p.secrets,
 		Pair:     scalar(&p.document, keys["pair"], input.Pair),
 		Bounds:   p.parseBounds(keys),

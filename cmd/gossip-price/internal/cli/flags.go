@@ -138,8 +138,12 @@ func OneArg(c *cobra.Command, args []string) error {
 
 // OptionalArg is the argument validator for a command that accepts at most one argument.
 func OptionalArg(_ *cobra.Command, args []string) error {
-	if len(args) > 1 {
+	switch {
+	case len(args) <= 1:
+		return nil
+	case strings.Contains(args[0]+args[1], "://"): // a URL may contain an API key
+		return errors.New("too many arguments; write a list of URLs without spaces, as in https://FIRST,https://SPARE")
+	default:
 		return fmt.Errorf("unexpected argument %.80q", args[1])
 	}
-	return nil
 }

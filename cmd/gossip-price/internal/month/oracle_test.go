@@ -100,6 +100,8 @@ func startOracle(b *testing.B, nodes int) *oracle {
 	o.contract = startChain(b, members, quorum, owner, payer)
 	o.relay = prepareService(b, "GP_RELAYKEYFILE", payer)
 	b.Setenv("GP_RELAYNODES", strings.Join(o.nodes, ","))
+	b.Setenv("GP_RELAYMAXFEE", "50")
+	b.Setenv("GP_RELAYMAXSPEND", "0.05")
 	_, settings, err := config.LoadRelay()
 	must(b, err)
 	inBackground(b, func(ctx context.Context) error { return relay.Serve(ctx, settings, log, "test") })

@@ -28,8 +28,10 @@ The relay pays for gas from its own account. Unless GP_RELAYKEYFILE or
 GP_RELAYREMOTEKEY is set, it generates the key on first start, as relay.key in
 GP_DATADIR.
 
-See docs/guides/relay.md for the settings.`,
+GP_RELAYMAXFEE and GP_RELAYMAXSPEND limit what it pays, and have no default.
+See docs/guides/relay.md to choose them, and for the other settings.`,
 		Example: `  GP_RELAYRPC=https://RPC GP_RELAYCONTRACT=0x... \
+    GP_RELAYMAXFEE=1500 GP_RELAYMAXSPEND=25 \
     GP_RELAYNODES=http://10.0.0.7:9000 gossip-price relay acme`,
 		Args: cli.OptionalArg,
 		RunE: func(c *cobra.Command, args []string) error {

@@ -32,7 +32,7 @@ import (
 )
 
 const (
-	replayMaxFee = 300 * params.GWei // as in the relay's guide
+	replayMaxFee = 300 * params.GWei
 	// No push starts this close to either end of a recording, so that each has a history and time to be mined.
 	edgeBlocks = 20
 )
