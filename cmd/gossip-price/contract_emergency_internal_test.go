@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestContractCheckWarnsAboutAnOutdatedRoster(t *testing.T) {
+func TestContractCheckWithholdsTheCallsOfAnOutdatedRoster(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
 	for _, change := range []string{"--remove node1 --add a", "--remove node1"} {
@@ -19,9 +19,12 @@ func TestContractCheckWarnsAboutAnOutdatedRoster(t *testing.T) {
 			chain.send(address, revoke)
 			args := chain.checkArgs(old, address, "--quorum", "3")
 			expect(t, exitFailure, "may be outdated", "", "", append(args, "--json")...)
-			expect(t, exitFailure, "Send only if the operators confirm", "", "", args...)
-			// The file could also be current and edited by hand, so scripts must still get the call.
-			chain.send(address, expect(t, exitFailure, "0x", "may be outdated", "", append(args, "--data")...))
+			expect(t, exitFailure, "have the operators confirm", "", "", args...)
+			if data := expect(t, exitFailure, "", "--roster-is-current", "", append(args, "--data")...); data != "" {
+				t.Errorf("%s: got the calldata %s, want none, because it restores the stolen key", change, data)
+			}
+			// The file could also be current and edited by hand.
+			chain.send(address, expect(t, exitFailure, "0x", "", "", append(args, "--data", "--roster-is-current")...))
 			expect(t, 0, "matches the roster", "", "", args...)
 		}
 	}

@@ -47,15 +47,18 @@ func TestContractCheckPrintsCallsToMatchTheRoster(t *testing.T) {
 	address := chain.deploy(dir)
 	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address, "--owner", chainOwner)...)
 	date := global.RFC3339(time.Now().Add(48 * time.Hour).UTC())
-	for _, step := range []struct{ change, difference string }{
-		{"--add a --remove node1 --at " + date, "from " + date + "…missing signer a (0x"},
-		{"--quorum 4 --at +24h", "quorum of 3…4"},
-		{"--cancel " + date, "that is not in the roster"},
+	for _, step := range []struct {
+		change, difference string
+		send               []string
+	}{
+		{"--add a --remove node1 --at " + date, "from " + date + "…missing signer a (0x", []string{"--data"}},
+		{"--quorum 4 --at +24h", "quorum of 3…4", []string{"--data"}},
+		{"--cancel " + date, "that is not in the roster", []string{"--data", "--roster-is-current"}},
 	} {
 		changeOrg(t, dir, step.change)
 		expect(t, exitFailure, step.difference, "differs", "", chain.checkArgs(dir, address)...)
 		expect(t, exitFailure, `"function":"schedule"`, "", "", chain.checkArgs(dir, address, "--json")...)
-		data := expect(t, exitFailure, "0x", step.difference, "", chain.checkArgs(dir, address, "--data")...)
+		data := expect(t, exitFailure, "0x", step.difference, "", chain.checkArgs(dir, address, step.send...)...)
 		chain.send(address, data)
 		const nothing = `"differences":[],"warnings":[],"calls":[]`
 		expect(t, 0, nothing, "", "", chain.checkArgs(dir, address, "--json")...)
@@ -316,10 +319,12 @@ func TestCalldataUpdatesBothContractVersions(t *testing.T) {
 func TestContractCommandsValidateTheirArguments(t *testing.T) {
 	t.Parallel()
 	key := strings.Repeat("ab", 32)
+	tomorrow := global.RFC3339(time.Now().Add(24 * time.Hour))
 	three := repeatedAddress(2) + "," + repeatedAddress(3) + "," + repeatedAddress(4)
 	words := strings.NewReplacer(
 		"DIR", newOrgDir(t), "OWNER", chainOwner, "PUBLIC", publicAddress, "ZERO", repeatedAddress(0), "KEY", key,
 		"THREE", three, "LOWERED", writeRosterText(t, three+"\nquorum=2\nquorum=1 from=2126-01-01\n"),
+		"JOINING", writeRosterText(t, three+"\nquorum=3\n"+publicAddress+" from="+tomorrow+"\n"),
 		"FLAGS", "--owner "+chainOwner+" --network a --interval 1m")
 	for line, want := range map[string]struct {
 		code   int
@@ -349,6 +354,7 @@ func TestContractCommandsValidateTheirArguments(t *testing.T) {
 		"deploy THREE,quorum=2 --owner OWNER":          {exitUsage, "--network is required"},
 		"feed KEY":                                     {exitUsage, "want an address"},
 		"feed OWNER --pair A-B --decimals 19":          {exitUsage, "from 0 to 18"},
+		"feed OWNER --pair SHIB-ETH":                   {exitUsage, "--decimals is required"},
 		"feed OWNER --pair ether":                      {exitUsage, "want a pair"},
 		"check DIR":                                    {exitUsage, "contract schedule"},
 		"check DIR --rpc ws://KEY":                     {exitUsage, "--rpc"},
@@ -360,6 +366,7 @@ func TestContractCommandsValidateTheirArguments(t *testing.T) {
 		"revoke DIR --stolen node9":                    {exitUsage, `no member "node9"`},
 		"revoke DIR --stolen KEY":                      {exitUsage, "(hidden"},
 		"revoke THREE,quorum=2 --stolen OWNER":         {exitUsage, "or --max-age is required"},
+		"schedule JOINING":                             {0, "WARNING: publicly known"},
 		"schedule LOWERED":                             {exitFailure, "raise it to 2"},
 	} {
 		args := strings.Fields("contract " + words.Replace(line))

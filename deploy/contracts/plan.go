@@ -249,6 +249,16 @@ func (p *planner) gracePeriod() time.Duration { return min(p.actual.MaxAge, p.go
 // horizon returns the expiry cutoff: the contract rejects reports under any term that ended by then.
 func (p *planner) horizon() time.Time { return p.now.Add(-p.actual.MaxAge) }
 
+// HasUnknownSigners reports whether a current or scheduled term matches no period of the roster, which may therefore be
+// outdated. A contract that merely lags has the members of an earlier period.
+func (s Settings) HasUnknownSigners(members *roster.Roster, now time.Time) bool {
+	return slices.ContainsFunc(s.Terms, func(term Term) bool {
+		matches := func(p roster.Period) bool { return slices.Equal(p.Members, term.Members) }
+		isCurrentOrScheduled := term.From.After(now) || term.Equal(s.At(now))
+		return isCurrentOrScheduled && !slices.ContainsFunc(members.Periods(), matches)
+	})
+}
+
 // earliestSchedule returns the earliest time at which the contract accepts a change for date: date must be
 // within maxNotice, and there must be room for another term.
 func (s Settings) earliestSchedule(date time.Time) time.Time {

@@ -38,6 +38,9 @@ type Relay struct {
 	MetricsAddr string
 	DataDir     string
 
+	// DeviationThreshold is the nodes' threshold in ppm, which the relay assumes until a node reports its own.
+	DeviationThreshold uint64
+
 	KeyFile         string // if empty, relay.key in DataDir is used
 	KeyPasswordFile string // if set, the file at KeyPath is a V3 keystore
 	RemoteKey       string // such as awskms://ALIAS; if set, there is no key file
@@ -59,7 +62,7 @@ type Relay struct {
 func (r *Relay) KeyPath() string { return cmp.Or(r.KeyFile, filepath.Join(r.DataDir, "relay.key")) }
 
 // LoadRelay loads both the node settings and the relay settings. Of the node settings, a relay uses GP_PAIRS,
-// GP_APIADDR, GP_METRICSADDR, GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, plus the roster file and
+// GP_DEVIATIONTHRESHOLD, GP_APIADDR, GP_METRICSADDR, GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, plus the roster file and
 // GP_MINIMUMSIGNERCOUNT if a roster file is configured. It reports errors in the same way as Load.
 func LoadRelay() (Config, Relay, error) { return Defaults{}.LoadRelay() }
 
@@ -118,6 +121,7 @@ func (p *parser) relay(r *rawRelay, node *Config) Relay {
 		APIAddr:            node.APIAddr,
 		MetricsAddr:        node.MetricsAddr,
 		DataDir:            node.DataDir,
+		DeviationThreshold: node.DeviationThreshold,
 		KeyFile:            p.parseUntrimmed(&r.RelayKeyFile, input.Path),
 		KeyPasswordFile:    p.parseUntrimmed(&r.RelayKeyPassword_File, input.Path),
 		RemoteKey:          remoteKey,

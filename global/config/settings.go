@@ -67,7 +67,7 @@ type rawRelay struct {
 	RelayKeyFile          variable `desc:"Path of a file or pipe containing the key of the account that pays for gas. By default, the relay uses relay.key in GP_DATADIR, generating it on first start."`
 	RelayKeyPassword_File variable `desc:"Like GP_KEYPASSWORD_FILE, for the relay's key."` //nolint:staticcheck // the field's name is the variable's name
 	RelayRemoteKey        variable `desc:"Like GP_REMOTEKEY, for the relay's key."`
-	RelayThreshold        variable `defaultValue:"0.5%" desc:"Push a price when it differs from the contract's price by at least this percentage. Pairs can have their own, as in 0.5%,USDC-USD=0.1%."`
+	RelayThreshold        variable `defaultValue:"0.5%" desc:"Push a price when it differs from the contract's price by at least this percentage, less the nodes' GP_DEVIATIONTHRESHOLD. Pairs can have their own, as in 0.5%,USDC-USD=0.1%."`
 	RelayHeartbeat        variable `defaultValue:"1h" desc:"Push a price, even if it has not moved, when the contract's price is this old."`
 	RelayOthers           variable `desc:"Comma-separated account addresses of the contract's other relays. Relays that list each other take turns."`
 	RelayMaxFee           variable `desc:"Maximum fee per unit of gas, in gwei. The relay pushes nothing while gas costs more. Required (see docs/guides/relay.md)."`

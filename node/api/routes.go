@@ -103,6 +103,11 @@ func (s *Server) priceRoutes() []route {
 			endpoint: jsonEndpoint(s, listHalts),
 		},
 		{
+			path:     "/v1/thresholds",
+			summary:  "Get the price move that makes the network sign a new price.",
+			endpoint: jsonEndpoint(s, getThresholds),
+		},
+		{
 			path:     "/v1/roster",
 			summary:  "List hashes of the current and scheduled members and quorum, to detect an outdated roster.",
 			endpoint: jsonEndpoint(s, getRoster),

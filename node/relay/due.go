@@ -31,10 +31,10 @@ func (r *Relay) duePrices(s *status, pair price.Pair, stored contracts.Stored, n
 	newest, expiry, heartbeat := prices[len(prices)-1], now.Add(-s.settings.MaxAge), r.heartbeatTime(s, stored)
 	// Anyone can push a signed price until it expires or a later round is stored, even if the move is long over.
 	missed := slices.DeleteFunc(r.cache.Extremes(pair, stored.Round, newest.RoundTime.Time, expiry),
-		func(p cache.Signed) bool { return !r.hasMoved(pair, p.Price, stored) })
-	stillMoved := r.hasMoved(pair, newest.Price, stored)
+		func(p cache.Signed) bool { return !r.hasMoved(s, pair, p.Price, stored) })
+	stillMoved := r.hasMoved(s, pair, newest.Price, stored)
 	for _, p := range slices.Backward(prices) {
-		moved := r.hasMoved(pair, p.Price, stored)
+		moved := r.hasMoved(s, pair, p.Price, stored)
 		isMoveOver := moved && !stillMoved
 		if !p.RoundTime.After(stored.Round) || isMoveOver {
 			break
@@ -66,19 +66,6 @@ func (r *Relay) heartbeatTime(s *status, stored contracts.Stored) time.Time {
 // roundLength estimates the length of a round. It is capped, because hourly prices can look like hourly rounds.
 func (r *Relay) roundLength() time.Duration {
 	return r.cache.RoundLength(min(r.Heartbeat, maxExtraPause))
-}
-
-// threshold returns the deviation at which a pair is due, in ppm.
-func (r *Relay) threshold(pair price.Pair) uint64 {
-	if own, found := r.Thresholds[pair]; found {
-		return own
-	}
-	return r.Threshold
-}
-
-// hasMoved reports whether p is at least the pair's threshold away from the contract's price, or there is none.
-func (r *Relay) hasMoved(pair price.Pair, p price.Price, stored contracts.Stored) bool {
-	return stored.Price == nil || deviation(p, stored).Cmp(big.NewRat(int64(r.threshold(pair)), million)) >= 0
 }
 
 // deviation returns the absolute difference between p and the contract's price, as a fraction of the latter.

@@ -5,7 +5,7 @@
 // This package is implementation, and its exported names are kept only for compatibility. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 //
-// A relay runs seven kinds of goroutines:
+// A relay runs eight kinds of goroutines:
 //
 //   - One follower per node verifies and caches prices (follow.go, internal/cache).
 //   - The poll loop reads the chain (poll.go) and pushes the prices that are due (due.go, turns.go, push.go).
@@ -13,6 +13,7 @@
 //     (report.go). It never waits for the chain, so it keeps logging while the RPC hangs. The health checks
 //     (checks.go) and metrics (metrics.go) show the same comparison.
 //   - The halt watcher asks the nodes whether an overdue pair is halted (halts.go) or quiet (silence.go).
+//   - The threshold watcher requests the nodes' deviation thresholds (thresholds.go).
 //   - The roster watchers reload the roster file, if there is one, and compare it with the nodes' (roster.go).
 //   - The signer watcher tests a remote key while it is failing (signer.go).
 //   - The provider watcher probes the RPC providers, if there are several (providers.go, internal/evmrpc).
@@ -113,6 +114,7 @@ func newRelay(o Options, chain *sharedChain) *Relay {
 	}
 	r.status.deliveryTime = r.deliveryTime()
 	r.cache = cache.New(o.Pairs, r.status.deliveryTime)
+	r.setNodeThresholds([]*api.Thresholds{{Default: o.DeviationThreshold}})
 	r.gauges = r.registerGauges()
 	remotekey.Register(o.Key, o.Metrics)
 	return r
@@ -142,6 +144,7 @@ func (r *Relay) Run(ctx context.Context) {
 		workers.Go(func() { r.follow(ctx, node) })
 	}
 	workers.Go(func() { r.watchHalts(ctx, nodes) })
+	workers.Go(func() { r.watchThresholds(ctx, nodes) })
 	workers.Go(func() { r.compareRosters(ctx, nodes) })
 	r.pollLoop(ctx)
 }
@@ -258,6 +261,8 @@ type status struct {
 	rosterCheck health.Check
 	evidence    rosterEvidence
 	unpushed    price.Pair // a pair that the nodes sign and the relay should push, but that is not in Pairs
+
+	nodeThresholds map[price.Pair]uint64 // in ppm; a pair that is signed every round has none
 
 	haltedAt map[price.Pair]time.Time // when the nodes last reported each pair as halted
 	late     map[price.Pair]latePair  // as of the last query

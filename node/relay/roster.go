@@ -116,22 +116,12 @@ func (s *status) rosterDoubt(own *roster.Roster, now time.Time) string {
 		return "the file can't be reloaded"
 	case e.Roster == own && len(e.disputed) > 0:
 		return "it differs from the roster of " + strings.Join(e.disputed, ", ")
-	case hasUnknownSigners(s.settings, own, now): // the owner may act before the nodes do
+	case s.settings.HasUnknownSigners(own, now): // the owner may act before the nodes do
 		return "the contract has a set of signers that this roster never had"
 	case e.Roster != own || len(e.Same) == 0 || !slices.EqualFunc(e.terms, s.settings.Terms, isSameTerm):
 		return "no node has confirmed that it is still current"
 	}
 	return ""
-}
-
-// hasUnknownSigners reports whether a current or scheduled term matches no period of the roster. A contract that
-// merely lags has the members of an earlier period.
-func hasUnknownSigners(contract contracts.Settings, own *roster.Roster, now time.Time) bool {
-	return slices.ContainsFunc(contract.Terms, func(term contracts.Term) bool {
-		matches := func(p roster.Period) bool { return slices.Equal(p.Members, term.Members) }
-		isCurrentOrScheduled := term.From.After(now) || term.Equal(contract.At(now))
-		return isCurrentOrScheduled && !slices.ContainsFunc(own.Periods(), matches)
-	})
 }
 
 // compareContract compares the contract's signers with the roster, both now and at each upcoming change.

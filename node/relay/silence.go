@@ -100,7 +100,7 @@ func (r *Relay) queryLatePairs(ctx context.Context, nodes []*api.Client) {
 	}
 	var responses []*api.Pairs
 	if len(rounds) > 0 {
-		responses = fetchPairs(ctx, nodes)
+		responses = fetchAll[api.Pairs](ctx, nodes, "/v1/pairs")
 	}
 	late := map[price.Pair]latePair{}
 	for pair, round := range rounds {
@@ -117,19 +117,19 @@ func (r *Relay) queryLatePairs(ctx context.Context, nodes []*api.Client) {
 	r.update(func(s *status) { s.late = late })
 }
 
-// fetchPairs returns /v1/pairs from each node that responds.
-func fetchPairs(ctx context.Context, nodes []*api.Client) []*api.Pairs {
-	responses := make([]*api.Pairs, len(nodes))
+// fetchAll requests a path from all nodes at once, and returns the response of each one that succeeds.
+func fetchAll[T any](ctx context.Context, nodes []*api.Client, path string) []*T {
+	responses := make([]*T, len(nodes))
 	var requests sync.WaitGroup
 	for i, node := range nodes {
 		requests.Go(func() {
-			if response := new(api.Pairs); node.Get(ctx, "/v1/pairs", nil, response) == nil {
+			if response := new(T); node.Get(ctx, path, nil, response) == nil {
 				responses[i] = response
 			}
 		})
 	}
 	requests.Wait()
-	return slices.DeleteFunc(responses, func(response *api.Pairs) bool { return response == nil })
+	return slices.DeleteFunc(responses, func(response *T) bool { return response == nil })
 }
 
 // nodesConfirm reports whether at least half of the responses have the given round as the pair's latest, and don't

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/test/forge"
 	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
@@ -40,6 +41,48 @@ func TestEachPairIsPushedAtItsOwnThreshold(t *testing.T) {
 			r.stayReady(r.snapshot().deliveryTime)
 		}
 		r.expectNoWarning()
+	})
+}
+
+// The relay's threshold is 0.5%, and the contract's price is 3000.
+func TestPriceIsPushedIfTheMarketCanPassTheThresholdUnsigned(t *testing.T) {
+	t.Parallel()
+	own := &api.Thresholds{Default: 1_000, Pairs: map[price.Pair]uint64{"ETH-USD": 5_000}}
+	for name, test := range map[string]struct {
+		nodes           []*api.Thresholds
+		skipped, pushed string
+	}{
+		"every round is signed":      {[]*api.Thresholds{{}}, "3014.99", "3015.00"},
+		"equal thresholds":           {[]*api.Thresholds{{Default: 5_000}}, "3000.00", "3000.01"},
+		"a lower threshold":          {[]*api.Thresholds{{Default: 1_000}}, "3011.98", "3011.99"},
+		"a fall":                     {[]*api.Thresholds{{Default: 1_000}}, "2988.02", "2988.00"},
+		"the pair's own threshold":   {[]*api.Thresholds{own}, "3000.00", "3000.01"},
+		"one node of two overstates": {[]*api.Thresholds{{Default: 1 << 63}, {}}, "3014.99", "3015.00"},
+		"one of three understates":   {[]*api.Thresholds{own, {}, own}, "3000.00", "3000.01"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				r := w.startReady()
+				r.setNodeThresholds(test.nodes)
+				r.setNodeThresholds(nil) // the nodes are unreachable for a moment
+				w.deliver(test.skipped, r)
+				w.expect("after "+test.skipped, "3000.00", 1)
+				w.deliver(test.pushed, r)
+				w.expect("after "+test.pushed, test.pushed, 2)
+			})
+		})
+	}
+}
+
+func TestUndeliveredExtraPriceMakesRelayUnready(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startReady(func(o *Options) { o.DeviationThreshold = 5_000 })
+		r.rpc.set(on(sendMethod, lose))
+		w.deliver("3013", r)
+		w.wait(r.snapshot().deliveryTime)
+		r.expectNotReady("after an extra price", "ETH-USD", "0.43% off")
 	})
 }
 

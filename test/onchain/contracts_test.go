@@ -169,7 +169,7 @@ func (o *operator) transferToMultisig() {
 	approve(schedule)
 	o.expect(o.run(review), matchesRoster)
 
-	approve(o.mustFail("gossip-price contract check acme --data 2>/dev/null"))
+	approve(o.mustFail("gossip-price contract check acme --data --roster-is-current 2>/dev/null"))
 	approve(o.run("cast calldata 'transferOwnership(address)' $OWNER"))
 	o.run("cast send $LEGACY $CONTRACT 'acceptOwnership()' --private-key $KEY")
 	o.run("gossip-price contract check acme --owner $OWNER")

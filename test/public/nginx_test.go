@@ -70,7 +70,8 @@ func testTLS(t *testing.T, s *site) {
 // testRoutes fails if the node has a route that is classified as neither public nor private.
 func testRoutes(t *testing.T, s *site) {
 	public := []string{
-		"/", "/api", "/v1/openapi.json", "/v1/pairs", "/v1/halts", "/v1/roster", "/v1/stream", "/v1/candles", "/v1/candles.csv",
+		"/", "/api", "/v1/openapi.json", "/v1/pairs", "/v1/halts", "/v1/thresholds",
+		"/v1/roster", "/v1/stream", "/v1/candles", "/v1/candles.csv",
 		"/v1/prices", "/v1/prices.csv", "/v1/prices/latest", "/v1/prices/{id}", "/v1/rounds", "/v1/rounds/{round}",
 	}
 	private := []string{"/metrics", "/healthz", "/readyz", "/v1/checks", "/v1/summary", "/v1/network"}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,6 +24,7 @@ type contractCheckFlags struct {
 	networkFlags
 	contract string
 	owner    string
+	current  bool
 	data     bool
 	json     bool
 }
@@ -62,7 +63,11 @@ Calls that change the roster keep the contract's maxAge, unless you pass
 --max-age. Once the roster matches, a maxAge that is too short to last from one
 price to the next counts as a difference. A maxAge more than 10 minutes above
 the default always does, unless --max-age names it. The owner may have chosen
-that value, so --data prints the call that lowers it only with --max-age.` + legacyHelp + networkHelp,
+that value, so --data prints the call that lowers it only with --max-age.
+
+If the contract has a set of signers that the roster never had, the roster may
+be outdated, and a call could restore a stolen key. --data then prints nothing
+without --roster-is-current, which you need after 'org change --cancel'.` + legacyHelp + networkHelp,
 		Example: `  gossip-price contract check acme --rpc https://RPC --contract 0x..
   gossip-price contract check roster.txt --network acme --interval 10m --json
 
@@ -80,6 +85,7 @@ that value, so --data prints the call that lowers it only with --max-age.` + leg
 	cli.TextFlag(f, &flags.contract, "contract", "`ADDRESS` of the GossipPrice contract (default GP_RELAYCONTRACT)")
 	rpcFlag(f)
 	cli.TextFlag(f, &flags.owner, "owner", "also check that this `ADDRESS` owns the contract")
+	f.BoolVar(&flags.current, "roster-is-current", false, "trust the roster even if it never had the contract's signers")
 	f.BoolVar(&flags.data, "data", false,
 		"print only the calldata that is ready to send, one call per line; the report goes to stderr")
 	f.BoolVar(&flags.json, "json", false, "print the contract's settings, differences and calls as JSON")
@@ -109,8 +115,8 @@ func checkContract(ctx context.Context, env *cli.Env, flags *contractCheckFlags,
 		return err
 	}
 	// A list of addresses has no history, so it never explains the signers that it replaces.
-	if _, err := os.Stat(source); err == nil && len(result.Calls) > 0 {
-		result.warnIfOutdated(state, network.Roster, time.Now())
+	if _, err := os.Stat(source); err == nil && len(result.Calls) > 0 && !flags.current {
+		result.withholdIfOutdated(state, network.Roster, time.Now())
 	}
 	if err := writeComparison(env, &result, flags); err != nil {
 		return err
@@ -245,21 +251,16 @@ func (c *comparison) planLongMaxAge(rosterOnly, lowering contracts.Plan, standar
 	return lowering
 }
 
-// warnIfOutdated warns if the contract's current or scheduled signers match no period of the roster. A contract that
-// merely lags has the members of an earlier period. The calls are still printed, because a current roster looks the
-// same after 'org change --cancel', or if a stolen key's line was replaced by hand.
-func (c *comparison) warnIfOutdated(state contractState, members *roster.Roster, now time.Time) {
-	for _, term := range state.Terms {
-		matches := func(p roster.Period) bool { return slices.Equal(p.Members, term.Members) }
-		if (term.From.After(now) || term.Equal(state.At(now))) && !slices.ContainsFunc(members.Periods(), matches) {
-			c.Warnings = append(c.Warnings, "this roster may be outdated, because the contract has a set of signers "+
-				"that it never had; a call could restore a stolen key, so send none until the operators confirm the roster")
-			for i := range c.Calls {
-				c.Calls[i].condition = "only if the operators confirm this roster, and then "
-			}
-			return
-		}
+// withholdIfOutdated keeps all calls out of --data if the roster may be outdated. Only the operators can tell, because
+// a current roster looks the same after 'org change --cancel', or if a stolen key's line was replaced by hand.
+func (c *comparison) withholdIfOutdated(state contractState, members *roster.Roster, now time.Time) {
+	if !state.HasUnknownSigners(members, now) {
+		return
 	}
+	c.Warnings = append(c.Warnings, "this roster may be outdated, because the contract has a set of signers "+
+		"that it never had; a call could restore a stolen key")
+	c.Calls[0].Warning = strings.TrimSuffix(
+		"have the operators confirm this roster, and then pass --roster-is-current; "+c.Calls[0].Warning, "; ")
 }
 
 func (c *comparison) addDifference(format string, args ...any) {

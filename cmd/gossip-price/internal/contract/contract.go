@@ -53,8 +53,6 @@ type printedCall struct {
 	After    time.Time         `json:"after,omitzero"`
 	Before   time.Time         `json:"before,omitzero"`
 	Warning  string            `json:"warning,omitempty"`
-
-	condition string // precedes When in the text for people
 }
 
 // encodeCalls encodes calls for printing. On success the result is never nil, so it marshals as [].
@@ -113,7 +111,7 @@ func (e *explanation) writeMembers(members *roster.Roster, addresses []signing.A
 
 func (e *explanation) writeCalls(calls []printedCall, withData bool) {
 	for i, call := range calls {
-		e.linef("%d. Send %s%s:", i+1, call.condition, call.When)
+		e.linef("%d. Send %s:", i+1, call.When)
 		e.linef("   %s", call.Call)
 		if withData {
 			e.linef("   %s", call.Data)

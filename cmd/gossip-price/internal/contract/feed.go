@@ -51,7 +51,7 @@ command first checks that this contract supports feeds.` + legacyHelp,
 	f := c.Flags()
 	flags.set = f
 	cli.PairFlag(f, &flags.pair, "", "`PAIR` that the feed reports, such as ETH-USD")
-	cli.IntFlag(f, &flags.decimals, "decimals", 8, "report prices with `N` decimals; USD feeds usually have 8")
+	cli.IntFlag(f, &flags.decimals, "decimals", 8, "report prices with `N` decimals; required unless the pair is quoted in USD")
 	rpcFlag(f)
 	f.BoolVar(&flags.json, "json", false, "print the data and constructor arguments as JSON")
 	return c
@@ -64,6 +64,10 @@ func deployFeed(ctx context.Context, env *cli.Env, flags *feedFlags, contract st
 	}
 	if flags.pair == "" { // no default: a feed is immutable, so a wrong pair can't be corrected
 		return fmt.Errorf("%w: --pair is required, for example --pair ETH-USD", global.ErrUsage)
+	}
+	if flags.pair.Quote() != "USD" && !flags.set.Changed("decimals") {
+		return fmt.Errorf("%w: --decimals is required for a pair that isn't quoted in USD, because 8 decimals can "+
+			"round a small price heavily; pass --decimals 18, or what the feed's consumer expects", global.ErrUsage)
 	}
 	if flags.decimals < 0 || flags.decimals > maxDecimals {
 		return fmt.Errorf("%w: --decimals must be from 0 to %d, got %d",

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
 )
@@ -46,6 +47,7 @@ from the contract's actual state.` + legacyHelp + networkHelp,
 			return writeJSON(env, map[string]any{"calls": calls})
 		}
 		var text explanation
+		text.writeWarnings(network.keyWarnings(signing.Address{}, now))
 		text.writeCalls(calls, false)
 		return writeData(env, &text, sendableData(calls)...)
 	}

@@ -128,7 +128,7 @@ func (s *service) Policy() consensus.Policy {
 	policy := s.mirror.policy
 	policy.Interval, policy.Heartbeat = s.timing.Interval, s.timing.Heartbeat
 	if s.timing.Holds() {
-		policy.DeviationThreshold = 1 // any threshold makes the heartbeat count
+		policy.DeviationThreshold = 1_000_000 // unknown, so a relay must assume that the market can be anywhere
 	}
 	policy.ClockSkew = s.cfg.ClockSkew + s.cfg.SettlePeriod + s.cfg.FlushInterval // a mirror sees only stored rows
 	return policy

@@ -1,0 +1,79 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math/big"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api"
+)
+
+// GP_RELAYTHRESHOLD limits the distance between the contract and the market, but a relay sees only signed prices. Nodes
+// with a deviation threshold stay silent while the market is within that threshold of their latest price, so the relay
+// adds it to every difference.
+//
+// For example, both thresholds are 0.5%, and the nodes sign a move of 0.4% after a crash. The market can then reach
+// 0.9% without another price, so the relay pushes this one.
+
+// thresholdsInterval is the pause between requests for the nodes' thresholds.
+const thresholdsInterval = 10 * time.Second
+
+// threshold returns how far a pair's on-chain price may be from the market, in ppm.
+func (r *Relay) threshold(pair price.Pair) uint64 {
+	if own, found := r.Thresholds[pair]; found {
+		return own
+	}
+	return r.Threshold
+}
+
+// hasMoved reports whether p differs from the contract's price, and the market can get at least the pair's threshold
+// away from the contract without the nodes signing again. It is true if the contract has no price.
+func (r *Relay) hasMoved(s *status, pair price.Pair, p price.Price, stored contracts.Stored) bool {
+	if stored.Price == nil {
+		return true
+	}
+	signed := deviation(p, stored)
+	unsigned := new(big.Rat).Add(big.NewRat(1, 1), signed) // the nodes' threshold is a fraction of p
+	unsigned.Mul(unsigned, fraction(s.nodeThresholds[pair]))
+	return signed.Sign() > 0 && new(big.Rat).Add(signed, unsigned).Cmp(fraction(r.threshold(pair))) >= 0
+}
+
+func fraction(ppm uint64) *big.Rat {
+	return new(big.Rat).SetFrac(new(big.Int).SetUint64(ppm), big.NewInt(million))
+}
+
+// watchThresholds keeps the nodes' thresholds current until ctx is canceled.
+func (r *Relay) watchThresholds(ctx context.Context, nodes []*api.Client) {
+	for pause := time.Duration(0); global.Wait(ctx, pause); pause = thresholdsInterval {
+		r.setNodeThresholds(fetchAll[api.Thresholds](ctx, nodes, "/v1/thresholds"))
+	}
+}
+
+// setNodeThresholds records each pair's lower median. The responses aren't signed, and one faulty node must not be able
+// to make the relay pay for every round. Without a response, the last thresholds stand.
+func (r *Relay) setNodeThresholds(responses []*api.Thresholds) {
+	if len(responses) == 0 {
+		return
+	}
+	thresholds := map[price.Pair]uint64{}
+	for _, pair := range r.Pairs {
+		var reported []uint64
+		for _, response := range responses {
+			reported = append(reported, cmp.Or(response.Pairs[pair], response.Default))
+		}
+		slices.Sort(reported)
+		if median := reported[(len(reported)-1)/2]; median > 0 {
+			thresholds[pair] = median
+		}
+	}
+	if !maps.Equal(thresholds, r.snapshot().nodeThresholds) {
+		r.update(func(s *status) { s.nodeThresholds = thresholds })
+		global.Notify(r.wake)
+	}
+}
