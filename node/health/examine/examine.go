@@ -172,8 +172,11 @@ func (e *examination) checkSettings(context.Context) []health.Check {
 			return checkname.In(c.Name, checkname.Membership, checkname.DevelopmentKey)
 		})
 	}
-	// A running node reports on its peers itself. Under Compose, it has an address that doctor's environment doesn't.
-	if e.running == nil && !e.cfg.Bootstrap && len(e.cfg.BootstrapAddr) == 0 && policy.At(e.now()).Quorum > 1 {
+	// Under Compose, the running node has an address that doctor's environment doesn't.
+	hasPeers := slices.ContainsFunc(e.running, func(c health.Check) bool {
+		return checkname.In(c.Name, checkname.Peers) && c.State == health.OK
+	})
+	if !hasPeers && !e.cfg.Bootstrap && len(e.cfg.BootstrapAddr) == 0 && policy.At(e.now()).Quorum > 1 {
 		checks = append(checks, withAdvice(warned("bootstrap", "GP_BOOTSTRAPADDR is unset"),
 			"This node can dial only the peers it remembers from its last run.",
 			"Set GP_BOOTSTRAPADDR to the address of a bootstrap node.")...)
