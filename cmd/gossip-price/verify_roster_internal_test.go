@@ -74,27 +74,47 @@ func TestVerifyAcceptsRostersThatANodeWouldReject(t *testing.T) {
 	rows, signer := signedRows(t, "acme", 2)
 	member := signer.String()
 	all := jsonOf(t, rows)
-	var strangers strings.Builder
-	for i := range 99_999 {
-		date := first().Add(time.Duration(i) * time.Second).Format(time.RFC3339)
-		fmt.Fprintf(&strangers, "0x%040x from=%s\n", i, date)
-	}
 	for signers, want := range map[string]string{
-		member + " from=2026-11-27T18:31:00Z":            "2 ok",
-		member + " until=2026-11-27T19:31:00+01:00":      "2 ok",
-		member + " until=2026-11-27T18:31:00.001Z":       "4 ok",
-		member + " until=2020-01-01T00:00:00Z":           "0 ok",
-		member + " until=2020-01-01T00:00:00Z," + member: "4 ok",
-		member + ", ,":                                "4 ok",
-		writeRosterText(t, member):                    "4 ok",
-		writeRosterText(t, strangers.String()+member): "4 ok",
+		member + " from=2026-11-27T18:31:00Z":       "2 ok",
+		member + " until=2026-11-27T19:31:00+01:00": "2 ok",
+		member + " until=2026-11-27T18:31:00.001Z":  "4 ok",
+		member + " until=2020-01-01T00:00:00Z":      "0 ok",
+		member + ", ,":                              "4 ok",
+		writeRosterText(t, member):                  "4 ok",
 	} {
 		_, out, stderr := gp(t, all, "verify", "--signers", signers, "--quorum", "1")
 		if !strings.Contains(out, want) {
 			t.Errorf("--signers %s: want %q in:\n%s%s", signers, want, out, stderr)
 		}
 	}
-	expect(t, exitFailure, `"quorum":32}`, "4 of 4", all, "verify", "--signers", member, "--quorum=32", "--json")
+	expect(t, exitFailure, `"quorum":31}`, "4 of 4", all, "verify", "--signers", member, "--quorum=31", "--json")
+}
+
+// Each of these rosters would leave a key trusted, or accept fewer signatures than the user expects.
+func TestVerifyAndMirrorRejectUnsafeRosters(t *testing.T) {
+	t.Parallel()
+	rows, signer := signedRows(t, "acme", 2)
+	member := signer.String()
+	seven := member
+	for i := range 6 {
+		seven += fmt.Sprintf("\n0x%040x", i+1)
+	}
+	for _, test := range []struct{ roster, flag, want string }{
+		{member + " # beta until=2020-01-01", "--quorum=1", "is in the comment"},
+		{member + " until=2020-01-01 until=2100-01-01", "--quorum=1", "already has until="},
+		{member + "\n" + member + " until=2020-01-01", "--quorum=1", "until= has no effect"},
+		{"quorum=1\n" + member, "--quorum=2", "overrides it with a quorum of 1"},
+		{seven, "--network=acme", "the safe quorum is 5"},
+	} {
+		flags := []string{"--signers", writeRosterText(t, test.roster+"\n"), "--network=acme", test.flag}
+		for _, command := range [][]string{{"verify"}, {"mirror", "--from=-", "--database=sqlite:" + t.TempDir() + "/prices.db"}} {
+			code, _, stderr := gp(t, jsonOf(t, rows), append(command, flags...)...)
+			if code != exitUsage || !strings.Contains(stderr, test.want) {
+				t.Errorf("%s with the roster %q: got exit code %d and %q, want a usage error with %q",
+					command[0], test.roster, code, stderr, test.want)
+			}
+		}
+	}
 }
 
 func TestVerifyReadsTheRosterFromAPipe(t *testing.T) {

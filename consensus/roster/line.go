@@ -3,6 +3,7 @@ package roster
 import (
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -135,6 +136,10 @@ func parseGroup(cells []cell) ([]entry, error) {
 	}
 	if len(names) == 0 {
 		return entries, nil
+	}
+	if len(entries) == 0 && path.IsAbs(names[0]) { // such as a container's GP_SIGNERS
+		return nil, fmt.Errorf("%s is a path, not an address: copy the file that it names, for example with docker cp",
+			quote(firstWord(names[0])))
 	}
 	if len(entries) != 1 { // quote only one word, because the line may be a seed phrase
 		return nil, fmt.Errorf("%s: want an address, a name next to a single address, quorum=N or a # comment",

@@ -117,6 +117,7 @@ func invalidRosters() map[string]string {
 		"<1>\n<1> until=(2)":             "line 2: until= has no effect, because line 1",
 		"<1> until=(2)\n<1> until=(3)":   "line 1: until= has no effect, because line 2",
 		"<1> from=(3)\n<1> from=(2)":     "line 1: from= has no effect, because line 2",
+		"/cluster/roster.txt":            "is a path, not an address: copy the file",
 		"address,name,until\n<1>,a,":     `unknown column "until"`,
 		"Status;Address\nok;<1>":         `"Status"`,
 		"address_old\n<1>":               `"address_old"`,

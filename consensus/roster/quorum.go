@@ -26,7 +26,7 @@ func CheckDefaultQuorum(members int) error {
 	if safe <= DefaultQuorum {
 		return nil
 	}
-	return fmt.Errorf("%w for %d members, whose safe quorum is %d", ErrNoQuorum, members, safe)
+	return fmt.Errorf("%w for %d members (the safe quorum is %d)", ErrNoQuorum, members, safe)
 }
 
 // CheckOverride returns an error if the roster's own quorum lines override a stated quorum with lower ones only. A reader

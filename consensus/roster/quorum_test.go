@@ -36,7 +36,7 @@ func TestUnstatedQuorumIsThreeOnlyForSmallRosters(t *testing.T) {
 		if test.safe == 0 && (err != nil || r.At(day(3)).Quorum != test.quorum) {
 			t.Errorf("%s: got %v (error: %v), want a quorum of %d", name, r, err, test.quorum)
 		}
-		want := fmt.Sprintf("safe quorum is %d:", test.safe)
+		want := fmt.Sprintf("safe quorum is %d)", test.safe)
 		if test.safe > 0 && (!errors.Is(err, roster.ErrNoQuorum) || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got the error %v, want ErrNoQuorum with %q", name, err, want)
 		}
