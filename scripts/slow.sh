@@ -34,6 +34,7 @@ main() {
   need ip iproute2
   need nft nftables
   need openssl openssl
+  need sqlite3 sqlite3
   need pkill procps
   need softhsm2-util softhsm2
   need pkcs11-tool opensc

@@ -229,7 +229,7 @@ devnet_has_prices() { gossip-price prices --url http://127.0.0.1:9000 2>/dev/nul
 read_devnet() {
   wait_for 55 "the devnet has prices" devnet_has_prices
   block README.md 'gossip-price prices ' | bash -eo pipefail | grep ETH-USD >/dev/null
-  block README.md 'curl -s' | bash -eo pipefail | grep '1 ok, 0 failed' >/dev/null
+  block README.md 'curl -fsS' | bash -eo pipefail | grep '1 ok, 0 failed' >/dev/null
 }
 
 # keys follows the guide to keys, with a stand-in for Vault. Each node must start with the expected key.

@@ -100,7 +100,8 @@ func (n *remoteNetwork) startNodes(remote []*kmstest.Key) {
 		n.Add(local[1+i]).Set(slices.Concat(key.Env, []string{"GP_PRIVATEKEY=", "GP_REMOTEKEY=" + key.Location})...)
 		roster += n.addressOf(key) + "\n"
 	}
-	for i, release := range []string{"2ebcaa2", "294d75b"} {
+	const release = "0609fee"
+	for i := range 2 {
 		node := n.Add(local[3+i])
 		node.Program = filepath.Join(t.TempDir(), release)
 		build := exec.CommandContext(t.Context(), "sh", "-euc", cluster.ReleaseScript(release), "build", node.Program)
