@@ -1,7 +1,7 @@
 // Package gossip transports opaque messages between the nodes of one network over libp2p. It is independent
 // of prices and signer addresses.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 //
 // To use it, call NewHost, New and Network.Run. After Run returns, call Network.Close and then close the

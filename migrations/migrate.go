@@ -1,7 +1,7 @@
 // Package migrations applies the schema in schema.hcl to a Postgres database, using the Atlas library, and
 // creates the database role for nodes (see package grants).
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 //
 // Migrations are additive. Except for the conversions that Options requests, an existing object is never

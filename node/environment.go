@@ -41,7 +41,7 @@ func loadEnvironment(ctx context.Context, cfg config.Config, parts Parts) (envir
 	cfg.Signers = policy.Roster // sorted, because nodes may list the members in any order
 	for _, warning := range cfg.Warnings() {
 		if isInFeedsFile := strings.HasPrefix(warning, cfg.FeedsFile+":"); isInFeedsFile {
-			parts.Log.Warn("unsafe source", "detail", warning)
+			parts.Log.Warn("check the feeds file", "detail", warning)
 		} else {
 			parts.Log.Warn("setting ignored", "detail", warning)
 		}

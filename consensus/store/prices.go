@@ -2,7 +2,7 @@
 // database of prices (Postgres or SQLite), which several nodes may share. The two are in one package because
 // moving their exported types would break the released Go API.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/api]. They need only [Query], [Pages] and [CandleQuery], with
 // their results, to call api.Client.
 package store

@@ -1,5 +1,5 @@
 // Package wire defines the protocol's messages, which are generated from wire.proto.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 package wire

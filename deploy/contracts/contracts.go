@@ -1,7 +1,7 @@
 // Package contracts embeds the compiled GossipPrice and PriceFeed contracts. It also encodes their calldata,
 // reads a deployed contract's state, and plans the calls that keep a contract in sync with the roster.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 package contracts
 

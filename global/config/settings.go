@@ -37,9 +37,9 @@ type raw struct {
 	NodeDatabaseURL    variable `secret:"url" desc:"The Postgres URL that the nodes use. Only 'migrate' uses this setting, to create that role and grant it the privileges a node needs."`
 	Pairs              variable `defaultValue:"ETH-USD" tags:"compared,public" desc:"Comma-separated pairs to price, written as BASE-QUOTE. The limit is about 1,000 pairs."`
 	Sources            variable `defaultValue:"coinbase,kraken,bitstamp,gemini" tags:"pricing,devnet" desc:"Comma-separated sources, starting with the primary source (see docs/guides/sources.md). A suffix, as in binance:USDT, converts from that currency. If GP_PRICEURL is set, the default is coinbase only."`
-	PriceRule          variable `defaultValue:"first" tags:"pricing,devnet" desc:"How a node combines its sources. 'first' cross-checks the primary source against the others, and 'median' uses their median."`
+	PriceRule          variable `defaultValue:"first" tags:"pricing,devnet" desc:"How a node combines its sources. 'first' uses the primary source's price if another confirms it, and 'median' uses their median. A pair that is also a leg defaults to 'median'."`
 	MedianTolerance    variable `tags:"pricing,devnet" desc:"Under 'median', how far sources may be from their median, and how wide a spread may be, when at least three have a price. A value such as 45% keeps prices coming in a crash. By default, the limits are GP_MAXDEVIATION and 1%."`
-	MinimumSources     variable `tags:"pricing,devnet" desc:"Minimum number of sources that must return a price for a pair. By default, 'first' needs one, and 'median' needs two unless only one is configured."`
+	MinimumSources     variable `tags:"pricing,devnet" desc:"Minimum number of sources that must return a price for a pair. By default, only the price rule applies."`
 	Feeds              variable `desc:"Path of a YAML file with custom sources and per-pair settings, read at startup (see docs/guides/feeds.md)."`
 	SharedFeeds        variable `defaultValue:"false" tags:"public" desc:"Unless GP_FEEDS is set, read feeds.yaml in the roster file's directory. A consortium uses this to share a feeds file."`
 	PriceURL           variable `secret:"url" desc:"Base URL of a mock or proxy to use instead of the exchanges. With several exchanges, requests go to URL/EXCHANGE. Custom sources ignore it."`

@@ -2,7 +2,7 @@
 // settings, flags, the API and file readers so that they all accept the same formats. The formats are
 // documented in docs/reference/input.md.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 //
 // Whitespace around a value is ignored. Errors wrap global.ErrMalformed and state the cause or the expected

@@ -1,6 +1,6 @@
 // Package transport keeps long-running HTTP clients from getting stuck on a bad connection.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 package transport
 

@@ -2,7 +2,7 @@
 // consensus.Row. SQL statements and the privileges of node roles are generated from these definitions. See
 // the top of migrations/schema.hcl for how to add a column.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 package columns
 

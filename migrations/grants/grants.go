@@ -1,7 +1,7 @@
 // Package grants manages the least-privilege database role for nodes. The role can only insert and read
 // prices, so a compromised node can't delete, modify or backdate stored rows.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 package grants
 

@@ -1,6 +1,6 @@
 // Package pgurl parses Postgres URLs into connection settings, and keeps credentials out of its errors.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 package pgurl
 

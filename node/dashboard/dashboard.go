@@ -1,7 +1,7 @@
 // Package dashboard serves a node's status page and HTML API reference. Both are rendered on the server and
 // load nothing from other hosts.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 //
 // The status page works without JavaScript. Its script only keeps it current, by fetching the page again and

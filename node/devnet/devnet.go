@@ -2,7 +2,7 @@
 // libp2p hosts on loopback, and each gossip node has its own key and journal. No external services are
 // required.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 package devnet
 

@@ -1,7 +1,7 @@
 // Package health implements a node's health checks. Each result states what was found and, unless the check
 // is ok, the impact and the remedy.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 //
 // The node collects its state in a Snapshot. Each Rule evaluates the snapshot to a Check, and the Board

@@ -2,7 +2,7 @@
 // does no I/O and gets the time from its caller. Memory use is capped at MaxBytes by evicting the oldest
 // attempts, which also expire after a few days.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 //
 // A round can be as short as one second, with 1,000 prices from each of 31 observers. The write path

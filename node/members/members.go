@@ -1,7 +1,7 @@
 // Package members tracks a network's members through their status heartbeats. It does no I/O and reads no
 // clock: callers pass in the time. Rule numbers refer to docs/internals/protocol.md.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 //
 // heartbeat.go creates and receives heartbeats. The other files derive state from each member's latest

@@ -2,7 +2,7 @@
 // each node, and a Compose file that runs them. [New] creates the directory, and [Change] changes its members
 // or quorum.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 package org
 

@@ -2,7 +2,7 @@
 // that it reads from: a price must be signed by a quorum of the contract's signers and, if a roster is
 // configured, by a quorum of the roster's members too.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 //
 // A relay runs eight kinds of goroutines:

@@ -2,7 +2,7 @@
 // refer to: key, ports, peers, sources and database. It works whether or not the node is running, and it
 // never writes anything.
 //
-// This package is implementation, and its exported names are kept only for compatibility. Applications start at
+// This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 package examine
 

@@ -35,7 +35,7 @@ Verification is offline: it needs no node, database or settings.
 The input is JSON or CSV, read from FILE or stdin. Any of these will work:
 
   gossip-price prices --json                         # or --csv
-  curl -s http://127.0.0.1:9000/v1/prices            # or any route with proofs
+  curl -fsS http://127.0.0.1:9000/v1/prices          # or any route with proofs
   psql -Atc 'select row_to_json(p.*) from prices p'  # or json_agg(p.*)
   psql -c '\copy prices to stdout csv header'
 
