@@ -46,13 +46,13 @@ func TestRosterWithoutQuorumVerifiesNothing(t *testing.T) {
 		for _, quorum := range []int{0, -1} {
 			list, text := []signing.Address{member}, member.String()+"\n"
 			term := roster.Term{Members: list, Quorum: quorum}
-			parsed, err := roster.Parse(strings.NewReader(text), quorum)
+			parsed, err := roster.Parse(strings.NewReader(text), -1) // 0 would select the default quorum
 			if err != nil {
 				t.Fatal(err)
 			}
 			for name, verifier := range map[string]*consensus.Verifier{
 				"Policy.Quorum": (&consensus.Policy{Roster: list, Quorum: quorum}).Verifier(),
-				"roster.Open":   datedVerifier(openRoster(t, text, quorum)),
+				"roster.Open":   datedVerifier(openRoster(t, text, -1)),
 				"roster.Parse":  datedVerifier(parsed),
 				"roster.Plain":  datedVerifier(roster.Plain(list, quorum)),
 				"NewVerifier":   consensus.NewVerifier(term.Has, quorum),
