@@ -6,7 +6,7 @@ import "github.com/gossip-price/gossip-price/global/price"
 func (f *File) HasBounds(pair price.Pair, source string) bool {
 	entry, _ := f.entry(pair)
 	s := f.Source(source)
-	return entry.Bounds != Bounds{} || (s != nil && s.Bounds != Bounds{})
+	return entry.Bounds != price.Bounds{} || (s != nil && s.Bounds != price.Bounds{})
 }
 
 // Limits returns the tolerances and bounds that the pairs' entries set, or nil if there are none.

@@ -32,15 +32,12 @@ type Feed struct {
 	Rule      Rule
 	Minimum   int    // sources that must return a price; if 0, only the rule applies
 	Tolerance uint64 // ppm; see GP_MEDIANTOLERANCE
-	Bounds    Bounds
+	Bounds    price.Bounds
 	Threshold uint64 // ppm; if 0, GP_DEVIATIONTHRESHOLD applies
 }
 
 // MinTolerant is how many prices a tolerance needs. With fewer, the median could be that of a single wrong source.
 const MinTolerant = 3
-
-// Bounds are the limits of a plausible price. Either may be zero, which means no limit.
-type Bounds = price.Bounds
 
 // Ref is an item in a list of sources, such as kraken or binance:USDT.
 type Ref struct {

@@ -146,8 +146,11 @@ func (p *parser) addEntry(v value) {
 	}
 }
 
-func (p *parser) parseBounds(keys map[string]value) Bounds {
-	b := Bounds{scalar(&p.document, keys["min"], input.Price), scalar(&p.document, keys["max"], input.Price)}
+func (p *parser) parseBounds(keys map[string]value) price.Bounds {
+	b := price.Bounds{
+		Min: scalar(&p.document, keys["min"], input.Price),
+		Max: scalar(&p.document, keys["max"], input.Price),
+	}
 	if !b.Max.IsZero() && b.Min.Compare(b.Max) > 0 {
 		p.failf(keys["max"], "want at least %s, the value of min", b.Min)
 	}

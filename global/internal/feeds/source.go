@@ -17,7 +17,7 @@ import (
 type Source struct {
 	Pair   price.Pair    // the only market that the source serves; empty if it has placeholders instead
 	MaxAge time.Duration // of the price or the chain's latest block
-	Bounds Bounds        // of the source's own price, before any conversion
+	Bounds price.Bounds  // of the source's own price, before any conversion
 	// Refresh is the period for which a response is reused. If it is 0, the source is queried in every attempt.
 	Refresh time.Duration
 	MaxHalt time.Duration // the longest time without a price that a halt can explain
