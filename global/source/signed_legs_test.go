@@ -53,6 +53,18 @@ pairs:
 	})
 }
 
+func TestSignedLegWithOneListingNamesTheRuleThatAcceptsIt(t *testing.T) {
+	t.Parallel()
+	for entry, want := range map[string]string{"": "only 1 source…rule: first", "XYZ-USD: {rule: first}": "7"} {
+		synctest.Test(t, func(t *testing.T) {
+			config := source.Config{Pairs: []price.Pair{"XYZ-USD", "STXYZ-USD"}, Sources: []string{"coinbase", "kraken"}}
+			config = withFeeds(t, config, "pairs:\n  STXYZ-USD: {sources: [gate:XYZ]}\n  "+entry)
+			b := newBooks("coinbase: XYZ-USD=7; kraken: ETH-USD=3000; gate: STXYZ-XYZ=2")
+			newTestMarket(t, config, b.ServeHTTP).expect(t, "XYZ-USD", want)
+		})
+	}
+}
+
 func TestPairKeepsTheFirstRuleUnlessAnotherPairConvertsWithIt(t *testing.T) {
 	t.Parallel()
 	for pairs, want := range map[[2]price.Pair]string{{"USDT-USD", "USDT-USD"}: "1.005", {"USDT-USD", "ETH-USD"}: "1"} {

@@ -38,6 +38,7 @@ type Quote struct {
 // Pricer prices one pair or leg.
 type Pricer struct {
 	feeds.Feed
+	IsSignedLeg bool // the pair is signed and converts others, so its default rule is feeds.LegRule
 }
 
 // Quote applies the rules to inputs, which are parallel to Sources. It keeps no state, so a fetch may call it after
@@ -85,6 +86,9 @@ func (pr *Pricer) Decide(results []Result, ppm uint64) (p price.Price, err error
 	p = pr.tolerantMedian(results, ppm)
 	if p.IsZero() {
 		p, err = combine(pr.Rule, results, pr.Minimum, ppm)
+		if pr.IsSignedLeg && pr.Minimum == 0 && errors.Is(err, tooFewError{priced: 1, minimum: 2}) {
+			err = fmt.Errorf("%w; to accept one source for a pair that is also a leg, set rule: first in the feeds file", err)
+		}
 		if err != nil {
 			return price.Price{}, err
 		}
