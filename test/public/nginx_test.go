@@ -20,6 +20,8 @@ import (
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
+
+	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
 // notPublic is part of nginx's response to a path that isn't on the allowlist.
