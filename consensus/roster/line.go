@@ -28,8 +28,7 @@ func (l *line) parseContent(content string) error {
 	rest, options := cutOptions(content)
 	for i, o := range options {
 		if slices.ContainsFunc(options[:i], o.hasSameName) {
-			return fmt.Errorf("%s: the line already has %s=: remove one, or give each its own line",
-				o.quoted(), strings.ToLower(o.name))
+			return fmt.Errorf("%s: the line already has %s=: keep only one", o.quoted(), strings.ToLower(o.name))
 		}
 		if err := l.setOption(o); err != nil {
 			return err

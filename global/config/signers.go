@@ -46,8 +46,9 @@ func (p *parser) addresses(v *variable) []signing.Address {
 // value, and treating it as unset would let any peer sign.
 func (p *parser) rejectBlank(variables ...*variable) {
 	for _, v := range variables {
-		if v.untrimmed != "" {
-			p.require(v, "contains only white space, as if its value is missing: set a value or unset the variable")
+		if v.text == "" && v.untrimmed != "" {
+			p.rejectItem(v, v.untrimmed, errors.New("contains only white space, as if its value is missing: "+
+				"set a value or unset the variable"))
 		}
 	}
 }
@@ -60,7 +61,8 @@ func (p *parser) checkListQuorum(r *raw, c *Config) {
 	}
 	isListInEffect := c.SignersFile == ""
 	if err := roster.CheckDefaultQuorum(members); err != nil && isListInEffect && r.MinimumSignerCount.isDefault {
-		p.problems = append(p.problems, fmt.Sprintf("GP_SIGNERS: %v: set GP_MINIMUMSIGNERCOUNT on every node", err))
+		p.problems = append(p.problems, fmt.Sprintf("GP_SIGNERS: %v: set GP_MINIMUMSIGNERCOUNT on every node. "+
+			"If that changes the quorum of a running network, restart its nodes together, just after a round", err))
 	}
 }
 
@@ -105,8 +107,8 @@ func (p *parser) rejectContradictions(r *raw, c *Config) {
 			"put the right members in %[1]s, and set GP_SIGNERS=%[1]s", c.SignersFile))
 	}
 	if err := c.Roster.CheckOverride(c.StatedQuorum()); err != nil {
-		p.reject(&r.MinimumSignerCount, fmt.Errorf("%w: remove the setting, or raise the quorum in %s with "+
-			"'gossip-price org change --quorum'", err, c.SignersFile))
+		p.reject(&r.MinimumSignerCount, fmt.Errorf("%w: remove the setting, or add the line quorum=%d from=TIME to "+
+			"every copy of %s", err, c.MinimumSignerCount, c.SignersFile))
 	}
 }
 

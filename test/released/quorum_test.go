@@ -18,7 +18,7 @@ func TestRaisedQuorumThatTheRosterOverridesIsRejected(t *testing.T) {
 	dir := t.TempDir()
 	mustRun(t, currentProgram(t), dir, nil, "org", "new", "acme", "--nodes", "7")
 	checkRejected(t, filepath.Join(dir, "acme"), []string{"GP_SIGNERS=roster.txt", "GP_MINIMUMSIGNERCOUNT=6"},
-		"quorum of 5", "remove the setting", "org change --quorum")
+		"quorum of 5", "remove the setting", "from=TIME")
 }
 
 func TestLargerRosterMustStateItsQuorum(t *testing.T) {
