@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/wire"
@@ -89,9 +88,9 @@ func TestPairLimitsNarrowTheAgreement(t *testing.T) {
 			g.must(proposer.ReceiveObservation(start(), g.Encode(observations[i])))
 		}
 		attestations, reports := 0, 0
-		for stages := range time.Duration(16) { // every turn
-			attestations += len(step(t, cosigner, start().Add(stages*stage)).Attestations)
-			reports += len(step(t, proposer, start().Add(stages*stage)).Reports)
+		for now := start(); now.Before(start().Add(16 * stage)); now = now.Add(stage) { // every turn
+			attestations += len(step(t, cosigner, now).Attestations)
+			reports += len(step(t, proposer, now).Reports)
 		}
 		if (attestations > 0) != test.signs || (reports > 0) != test.signs {
 			t.Errorf("%s: got %d attestations and %d reports for 0.85 (error: %v), want some: %t",

@@ -74,6 +74,7 @@ func TestRosterFileOverridesASignersFile(t *testing.T) {
 }
 
 func TestSevenMembersNeedAStatedQuorum(t *testing.T) {
+	t.Setenv("HOME", home)
 	var members []string
 	for n := range 7 {
 		members = append(members, fmt.Sprintf("0x%040d", n+1))
@@ -97,6 +98,7 @@ func TestSevenMembersNeedAStatedQuorum(t *testing.T) {
 }
 
 func TestBlankRosterSettingIsNotUnset(t *testing.T) {
+	t.Setenv("HOME", home)
 	for _, name := range []string{"GP_SIGNERS", "GP_ROSTERFILE"} {
 		for _, blank := range []string{" ", "\t", "\r", "\n", "\u00a0"} {
 			_, parseErr := config.Parse(map[string]string{name: blank})

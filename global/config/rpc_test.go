@@ -14,7 +14,7 @@ func TestRPCURLsSplitsAtEveryComma(t *testing.T) {
 	for text, want := range map[string][]string{
 		"https://a/k1,https://b/k2":                  {"https://a/k1", "https://b/k2"},
 		"http://a:8545,HTTP://b:8545,":               {"http://a:8545", "HTTP://b:8545"},
-		" https://a/k1 , https://u:p@b/k2\n":         {"https://a/k1", "https://u:p@b/k2"},
+		"\thttps://a/k1 , https://u:p@b/k2\n":        {"https://a/k1", "https://u:p@b/k2"},
 		"https://a/k1,\nhttps://b/k2":                {"https://a/k1", "https://b/k2"},
 		"https://me:pass%2Cword@a/?hint=hash%2Clogs": {"https://me:pass%2Cword@a/?hint=hash%2Clogs"},
 	} {

@@ -32,7 +32,7 @@ func ReplacePassword(ctx context.Context, url, old string) (replaced bool, err e
 	login.Password = old
 	conn, err := pgx.ConnectConfig(ctx, login)
 	if err != nil {
-		return false, nil //nolint:nilerr // the user has a third password
+		return false, nil // the user has a third password
 	}
 	defer func() { _ = conn.Close(ctx) }()
 	if _, err := conn.Exec(ctx, "ALTER ROLE SESSION_USER PASSWORD '"+hashed+"'"); err != nil {

@@ -117,7 +117,10 @@ func planChange(d *orgDir, o ChangeOptions, now time.Time) (*change, error) {
 		return nil, usagef("nothing to change: %s already has these members and this quorum", rosterFile)
 	}
 	c := &change{dir: d, date: date, newMembers: newMembers, roster: edited}
-	return c, c.checkQuorums(o, now)
+	if err := c.checkQuorums(o, now); err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
 // chooseDate returns the date to write in the roster. It rejects a date that is too soon for nodes to reload

@@ -25,7 +25,7 @@ func TestRollingUpgradeAndRollbackLoseNoRound(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	var running sync.WaitGroup
-	for name, address := range map[string]string{
+	for name, address := range map[string]string{ //nolint:paralleltest // both wait for rounds, even with one CPU
 		"postgres": server.Database(t),
 		"sqlite":   "sqlite:" + filepath.Join(t.TempDir(), "prices.db"),
 	} {
