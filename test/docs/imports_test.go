@@ -41,6 +41,7 @@ func allowedImports() map[string][]string {
 		},
 		"migrations/internal/schemafile": {"migrations/grants"},
 		"migrations/internal/review": {
+			"global/config", "global/price",
 			"migrations/columns", "migrations/grants", "migrations/internal/schemafile", "migrations/internal/sqlrows",
 		},
 		"migrations": {

@@ -175,7 +175,7 @@ func (r *review) typeAlters(ctx context.Context, c column) bool {
 	sameCategory := typeCategory(c.sqlType) + " = " + typeCategory(c.nodeType)
 	// Unlike a cast to text, concat keeps the padding of char(n).
 	sameValue := fmt.Sprintf("concat(%s::%s)::%s = %[1]s", c.sqlName, c.sqlType, c.nodeType)
-	from := sampleRows(validSamples+" UNION ALL "+highestSample) + " prices"
+	from := sampleRows(r.validSamples()+" UNION ALL "+highestSample) + " prices"
 	preserved := r.query(ctx, "SELECT "+sameCategory+" AND bool_and("+sameValue+") FROM "+from)
 	return preserved.outcome == isFalse || preserved.outcome == failed
 }
@@ -311,7 +311,7 @@ func (r *review) isTooLong(ctx context.Context, c column, f formula) bool {
 // holdsForSamples tests a condition about a formula on every sample, after the steps so far. The result is
 // inconclusive if the formula uses an unsampled column.
 func (r *review) holdsForSamples(ctx context.Context, f formula, condition string) result {
-	return r.query(ctx, "SELECT bool_and("+condition+") FROM "+r.rowsSoFar(validSamples, f.rowName()), f.fileSQL)
+	return r.query(ctx, "SELECT bool_and("+condition+") FROM "+r.rowsSoFar(r.validSamples(), f.rowName()), f.fileSQL)
 }
 
 // addStep records the step of the insert that sets one column from its formula, and keeps the other columns.

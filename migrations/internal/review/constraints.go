@@ -102,7 +102,8 @@ func (r *review) checkIndex(ctx context.Context, index *schema.Index) {
 // samplesConflict reports whether two samples have the same key in a unique index.
 func (r *review) samplesConflict(ctx context.Context, index *schema.Index) bool {
 	key, where := indexSQL(index)
-	if mentions(where, strings.Split(grants.Written, ", ")...) { // real rows may match pair = 'XAU-USD', although no sample does
+	hasTwins := r.query(ctx, "SELECT bool_or("+where+") FROM "+r.rowsSoFar(r.twinSamples(), "prices"), where).outcome == isTrue
+	if !hasTwins && mentions(where, strings.Split(grants.Written, ", ")...) { // real rows may match price > 5000
 		where = "true"
 	}
 	if distinct := schemafile.Attribute[*postgres.IndexNullsDistinct](index.Attrs); distinct == nil || distinct.V {

@@ -121,6 +121,6 @@ func (r *review) hasFallback(ctx context.Context, c column, f formula) bool {
 	// Some types, such as json, have no equality operator, but all convert to jsonb. Prices with many decimals are left
 	// out, because the input's type may round them, and a fallback isn't wrong for being more precise.
 	statement := fmt.Sprintf(`SELECT bool_and(to_jsonb(%s) IS NOT DISTINCT FROM to_jsonb(%s)) FROM %s
-		WHERE greatest(min_scale(lowest), min_scale(highest)) <= 4`, c.sqlName, f.cast(c), r.rowsSoFar(validSamples, f.rowName()))
+		WHERE greatest(min_scale(lowest), min_scale(highest)) <= 4`, c.sqlName, f.cast(c), r.rowsSoFar(r.validSamples(), f.rowName()))
 	return r.query(ctx, statement, c.Name, f.fileSQL).outcome == isTrue
 }

@@ -113,7 +113,7 @@ func (r *review) checkTable() {
 // canQuerySamples reports whether the samples work without any SQL from the file. A hardened server may deny a function
 // that they need, and that must not be blamed on the file.
 func (r *review) canQuerySamples(ctx context.Context) bool {
-	return r.query(ctx, "SELECT bool_and(prices IS NOT NULL) FROM "+sampleRows(validSamples)+" prices").outcome == isTrue
+	return r.query(ctx, "SELECT bool_and(prices IS NOT NULL) FROM "+sampleRows(r.validSamples())+" prices").outcome == isTrue
 }
 
 // report records a problem. Its text starts with the object's name and line, which the format continues.

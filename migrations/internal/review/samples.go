@@ -6,21 +6,15 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // Each set of samples is a query for the columns network, pair, price, below, above, members and age. below and above
 // are the distances from the price to the lowest and the highest observation, and age is the round's age in seconds.
 // nodeRows derives the table's other columns from those.
 const (
-	// twinSamples differ from the first one only in the network, the base asset, the quote asset or the round. So they
-	// share the value of every key that doesn't identify a price.
-	twinSamples = `VALUES
-		('n', 'ETH-USD', 3192.43, 0, 0, 3, 2),
-		('m', 'ETH-USD', 3192.43, 0, 0, 3, 2),
-		('n', 'BTC-USD', 3192.43, 0, 0, 3, 2),
-		('n', 'ETH-EUR', 3192.43, 0, 0, 3, 2),
-		('n', 'ETH-USD', 3192.43, 0, 0, 3, 1)`
-
 	// sizeSamples have the longest names that nodes accept, a price with every decimal that the signature covers, and
 	// every number of members.
 	sizeSamples = `SELECT repeat('n', 32), repeat('A', 12) || '-' || repeat('B', 12), 150.123456789012345678, 0.5, 0.5, members, 60 + members
@@ -33,9 +27,6 @@ const (
 	FROM generate_series(-32, 40) step, round(10 ^ (step / 4.0), 2 - step / 4) price,
 		(VALUES (0, 0), (0, 0.01), (0.01, 0), (0.0001, 0.0001), (0.01, 0.01), (0.5, 0.5)) spreads (below, above)`
 
-	// validSamples are the rows that every object must work for.
-	validSamples = twinSamples + " UNION ALL " + sizeSamples + " UNION ALL " + priceSamples
-
 	// highestSample has the highest price that nodes accept. The nodes' own columns must hold it, but a formula such as
 	// (price * 1e8)::bigint needn't.
 	highestSample = "VALUES ('n', 'ETH-USD', 99999999999999999999.999999999999999999, 0, 0, 31, 0)"
@@ -43,6 +34,34 @@ const (
 	// agreementSamples differ only in whether the members agree exactly.
 	agreementSamples = "VALUES ('n', 'ETH-USD', 3192.43, 0, 0, 4, 1), ('n', 'ETH-USD', 3192.43, 0.01, 0.01, 4, 1)"
 )
+
+// maxNamed limits the networks and the pairs that twinSamples takes from the file.
+const maxNamed = 32
+
+// twinSamples returns samples that differ only in the network, the base asset, the quote asset or the round. So they
+// share the value of every key that doesn't identify a price. They include the networks and pairs that the file names,
+// because its SQL may treat those differently.
+func (r *review) twinSamples() string {
+	networks, pairs := []string{"n", "m"}, []string{"ETH-USD", "BTC-USD", "ETH-EUR"}
+	for _, name := range r.file.Names {
+		_, pairErr := price.ParsePair(name)
+		switch {
+		case slices.Contains(networks, name), slices.Contains(pairs, name):
+		case config.ValidNetwork(name) && len(networks) < maxNamed:
+			networks = append(networks, name)
+		case pairErr == nil && len(pairs) < maxNamed:
+			pairs = append(pairs, name)
+		}
+	}
+	return fmt.Sprintf(`SELECT network, pair, 3192.43, 0, 0, 3, age
+	FROM unnest('{%s}'::text[]) network, unnest('{%s}'::text[]) pair, generate_series(1, 2) age`,
+		strings.Join(networks, ","), strings.Join(pairs, ","))
+}
+
+// validSamples returns the rows that every object must work for.
+func (r *review) validSamples() string {
+	return r.twinSamples() + " UNION ALL " + sizeSamples + " UNION ALL " + priceSamples
+}
 
 // nodeRows turns samples into the columns that every node version writes, and created_time. Twins have the same
 // signatures, proof and observed_time. The times that no signature covers have whole seconds, because rounding them
@@ -88,4 +107,4 @@ func (r *review) rowsSoFar(samples, name string) string {
 }
 
 // storedRows returns a FROM item named prices, with the valid samples after the steps so far.
-func (r *review) storedRows() string { return r.rowsSoFar(validSamples, "prices") }
+func (r *review) storedRows() string { return r.rowsSoFar(r.validSamples(), "prices") }

@@ -5,6 +5,7 @@ package schemafile
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,17 +23,28 @@ type File struct {
 	Prices  *schema.Table
 	Fills   []Fill
 	Ignored []string // a warning for each block or attribute that has no effect
+	Names   []string // the distinct SQL strings that could name a pair or a network, such as XAU-USD, sorted
 
 	blocks map[any]*hclsyntax.Block // the definition of each table, column, index, check and key
 }
 
 // Read parses a file in the format of schema.hcl.
 func Read(text []byte) (*File, error) {
-	f := &File{blocks: map[any]*hclsyntax.Block{}}
+	f := &File{Names: quotedNames(text), blocks: map[any]*hclsyntax.Block{}}
 	if err := f.read(text); err != nil {
 		return nil, f.Explain(fmt.Errorf("read %s: %w", fileName, err))
 	}
 	return f, nil
+}
+
+var quotedName = regexp.MustCompile(`'[A-Za-z0-9-]{1,32}'`)
+
+func quotedNames(text []byte) (names []string) {
+	for _, quoted := range quotedName.FindAll(text, -1) {
+		names = append(names, strings.Trim(string(quoted), "'"))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func (f *File) read(text []byte) error {
