@@ -53,6 +53,17 @@ pairs:
 	})
 }
 
+// binance:USDT can't price USDT-USD, so the user has configured only one source for that pair.
+func TestSignedLegWithOneUsableSourceHasAPrice(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		config := source.Config{Pairs: []price.Pair{"ETH-USD", "USDT-USD"}, Sources: []string{"coinbase", "binance:USDT"}}
+		w := newTestMarket(t, config, newBooks("coinbase: ETH-USD=3000 USDT-USD=1; binance: ETH-USDT=3001").ServeHTTP)
+		w.expect(t, "USDT-USD", "1")
+		w.expect(t, "ETH-USD", "3000")
+	})
+}
+
 func TestSignedLegWithOneListingNamesTheRuleThatAcceptsIt(t *testing.T) {
 	t.Parallel()
 	for entry, want := range map[string]string{"": "only 1 source…rule: first", "XYZ-USD: {rule: first}": "7"} {

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -43,6 +44,9 @@ func primaryOf(results []Result, ppm uint64) (price.Price, error) {
 		return p, nil
 	case slices.ContainsFunc(others, hasPrice):
 		return price.Price{}, errDisagree
+	case slices.ContainsFunc(others, func(s Result) bool { return errors.Is(s.Err, price.ErrNotAsked) }):
+		return price.Price{}, fmt.Errorf("no other source confirms %s; give the pair a second source with a batch request",
+			primary.Source)
 	}
 	return price.Price{}, fmt.Errorf("no other source confirms %s; give the pair a second source that works", primary.Source)
 }
