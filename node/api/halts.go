@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -43,24 +42,13 @@ func latestPriceOrHalt(ctx context.Context, n Node, r *request) (Latest, error) 
 // HaltedPairs returns the pairs that most of the nodes report as halted. Halts aren't signed, so a node that doesn't
 // respond counts against a halt. Otherwise one faulty node could hide the outage of the others.
 func HaltedPairs(ctx context.Context, nodes []*Client) map[price.Pair]bool {
-	var mu sync.Mutex // guards votes
 	votes := map[price.Pair]int{}
-	var requests sync.WaitGroup
-	for _, node := range nodes {
-		requests.Go(func() {
-			var halts Halts
-			if node.Get(ctx, "/v1/halts", nil, &halts) != nil {
-				return
-			}
-			slices.Sort(halts.Pairs)
-			mu.Lock()
-			defer mu.Unlock()
-			for _, pair := range slices.Compact(halts.Pairs) {
-				votes[pair]++
-			}
-		})
+	for _, halts := range GetFromAll[Halts](ctx, nodes, "/v1/halts") {
+		slices.Sort(halts.Pairs)
+		for _, pair := range slices.Compact(halts.Pairs) {
+			votes[pair]++
+		}
 	}
-	requests.Wait()
 	halted := map[price.Pair]bool{}
 	for pair, count := range votes {
 		if 2*count > len(nodes) {

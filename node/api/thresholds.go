@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -11,6 +13,30 @@ import (
 type Thresholds struct {
 	Default uint64                `json:"default_ppm" jsonschema:"in parts per million; 0 if every round is signed"`
 	Pairs   map[price.Pair]uint64 `json:"pairs_ppm,omitempty" jsonschema:"the pairs that have their own threshold"`
+}
+
+// Of returns a pair's threshold, in ppm.
+func (t *Thresholds) Of(pair price.Pair) uint64 { return cmp.Or(t.Pairs[pair], t.Default) }
+
+// MedianThresholds returns the lower median of each threshold in the responses, of which there must be at least one.
+// They aren't signed, and one faulty node must not be able to make a relay pay for every round.
+func MedianThresholds(responses []*Thresholds) *Thresholds {
+	medianOf := func(pair price.Pair) uint64 {
+		var reported []uint64
+		for _, response := range responses {
+			reported = append(reported, response.Of(pair))
+		}
+		slices.Sort(reported)
+		return reported[(len(reported)-1)/2]
+	}
+	const unlisted = "" // no response has a threshold of its own for this pair
+	median := &Thresholds{Default: medianOf(unlisted), Pairs: map[price.Pair]uint64{}}
+	for _, response := range responses {
+		for pair := range response.Pairs {
+			median.Pairs[pair] = medianOf(pair)
+		}
+	}
+	return median
 }
 
 func getThresholds(ctx context.Context, n Node, r *request) (Thresholds, error) {

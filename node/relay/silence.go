@@ -3,7 +3,6 @@ package relay
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/gossip-price/gossip-price/global/price"
@@ -100,7 +99,7 @@ func (r *Relay) queryLatePairs(ctx context.Context, nodes []*api.Client) {
 	}
 	var responses []*api.Pairs
 	if len(rounds) > 0 {
-		responses = fetchAll[api.Pairs](ctx, nodes, "/v1/pairs")
+		responses = api.GetFromAll[api.Pairs](ctx, nodes, "/v1/pairs")
 	}
 	late := map[price.Pair]latePair{}
 	for pair, round := range rounds {
@@ -115,21 +114,6 @@ func (r *Relay) queryLatePairs(ctx context.Context, nodes []*api.Client) {
 		late[pair] = result
 	}
 	r.update(func(s *status) { s.late = late })
-}
-
-// fetchAll requests a path from all nodes at once, and returns the response of each one that succeeds.
-func fetchAll[T any](ctx context.Context, nodes []*api.Client, path string) []*T {
-	responses := make([]*T, len(nodes))
-	var requests sync.WaitGroup
-	for i, node := range nodes {
-		requests.Go(func() {
-			if response := new(T); node.Get(ctx, path, nil, response) == nil {
-				responses[i] = response
-			}
-		})
-	}
-	requests.Wait()
-	return slices.DeleteFunc(responses, func(response *T) bool { return response == nil })
 }
 
 // nodesConfirm reports whether at least half of the responses have the given round as the pair's latest, and don't

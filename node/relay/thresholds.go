@@ -1,11 +1,9 @@
 package relay
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"math/big"
-	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/deploy/contracts"
@@ -51,25 +49,19 @@ func fraction(ppm uint64) *big.Rat {
 // watchThresholds keeps the nodes' thresholds current until ctx is canceled.
 func (r *Relay) watchThresholds(ctx context.Context, nodes []*api.Client) {
 	for pause := time.Duration(0); global.Wait(ctx, pause); pause = thresholdsInterval {
-		r.setNodeThresholds(fetchAll[api.Thresholds](ctx, nodes, "/v1/thresholds"))
+		r.setNodeThresholds(api.GetFromAll[api.Thresholds](ctx, nodes, "/v1/thresholds"))
 	}
 }
 
-// setNodeThresholds records each pair's lower median. The responses aren't signed, and one faulty node must not be able
-// to make the relay pay for every round. Without a response, the last thresholds stand.
+// setNodeThresholds records each pair's median threshold. Without a response, the last thresholds stand.
 func (r *Relay) setNodeThresholds(responses []*api.Thresholds) {
 	if len(responses) == 0 {
 		return
 	}
-	thresholds := map[price.Pair]uint64{}
+	median, thresholds := api.MedianThresholds(responses), map[price.Pair]uint64{}
 	for _, pair := range r.Pairs {
-		var reported []uint64
-		for _, response := range responses {
-			reported = append(reported, cmp.Or(response.Pairs[pair], response.Default))
-		}
-		slices.Sort(reported)
-		if median := reported[(len(reported)-1)/2]; median > 0 {
-			thresholds[pair] = median
+		if ppm := median.Of(pair); ppm > 0 {
+			thresholds[pair] = ppm
 		}
 	}
 	if !maps.Equal(thresholds, r.snapshot().nodeThresholds) {

@@ -34,12 +34,13 @@ type service struct {
 	feed    *api.Feed
 	started time.Time
 
-	mu     sync.Mutex                   // guards the fields below
-	latest map[price.Pair]consensus.Row // the newest valid row of each pair
-	halted map[price.Pair]bool          // according to the sources
-	roster health.Check
-	timing store.Pace
-	series *store.Series
+	mu         sync.Mutex                   // guards the fields below
+	latest     map[price.Pair]consensus.Row // the newest valid row of each pair
+	halted     map[price.Pair]bool          // according to the sources
+	thresholds *api.Thresholds              // according to the sources; nil until one reports them
+	roster     health.Check
+	timing     store.Pace
+	series     *store.Series
 }
 
 func newService(m *mirror, status *status, cfg *config.Config, timing store.Pace) *service {
@@ -81,8 +82,8 @@ func (s *service) refresh(ctx context.Context) {
 	}
 }
 
-// querySources asks the sources which pairs are halted, compares their rosters with the mirror's, and checks for a
-// stall.
+// querySources asks the sources for their halted pairs and thresholds, compares their rosters with the mirror's, and
+// checks for a stall.
 func (s *service) querySources(ctx context.Context) {
 	var nodes []*api.Client
 	for _, src := range s.mirror.sources {
@@ -91,7 +92,11 @@ func (s *service) querySources(ctx context.Context) {
 		}
 	}
 	halted, roster := api.HaltedPairs(ctx, nodes), api.CheckRoster(ctx, nodes, s.mirror.policy.Dated)
+	thresholds := api.GetFromAll[api.Thresholds](ctx, nodes, "/v1/thresholds")
 	s.mu.Lock()
+	if len(thresholds) > 0 {
+		s.thresholds = api.MedianThresholds(thresholds)
+	}
 	if roster != s.roster && roster.State != health.OK {
 		s.log.Warn("check the roster", "reason", roster.Detail, "remedy", roster.Remedy)
 	}
@@ -128,7 +133,11 @@ func (s *service) Policy() consensus.Policy {
 	policy := s.mirror.policy
 	policy.Interval, policy.Heartbeat = s.timing.Interval, s.timing.Heartbeat
 	if s.timing.Holds() {
-		policy.DeviationThreshold = 1_000_000 // unknown, so a relay must assume that the market can be anywhere
+		const unknown = 1_000_000 // a relay must then assume that the market can be anywhere
+		policy.DeviationThreshold = cmp.Or(s.cfg.DeviationThreshold, unknown)
+	}
+	if s.thresholds != nil && s.thresholds.Default > 0 {
+		policy.DeviationThreshold, policy.Thresholds = s.thresholds.Default, s.thresholds.Pairs
 	}
 	policy.ClockSkew = s.cfg.ClockSkew + s.cfg.SettlePeriod + s.cfg.FlushInterval // a mirror sees only stored rows
 	return policy
