@@ -27,17 +27,9 @@ func Command(env *cli.Env) *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE:  func(c *cobra.Command, _ []string) error { return root.handOver(c.Context(), env.Stderr) },
 	}
-	migrate := &cobra.Command{
-		Use:   "migrate",
-		Short: "Replace the database's published passwords, and migrate it",
-		Args:  cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			if err := root.prepareMigration(c.Context(), env.Stderr); err != nil {
-				return err
-			}
-			return operate.MigrateCommand(env).RunE(c, nil)
-		},
-	}
+	migrate := operate.MigrateCommand(env)
+	migrate.Short = "Replace the database's published passwords, and migrate it"
+	migrate.PreRunE = func(c *cobra.Command, _ []string) error { return root.prepareMigration(c.Context(), env.Stderr) }
 	node := &cobra.Command{
 		Use:   "node",
 		Short: "Wait for the generated files, and run a node",
