@@ -488,7 +488,7 @@ func TestMirrorRestoresALostDatabaseFromAPeer(t *testing.T) {
 
 	owner, node := postgrestest.Start(t).NodeDatabase(t)
 	migrateWithRole(t, owner, node) // the replacement for the lost database
-	mirror := []string{"mirror", "--from", peer.url, "--signers", strings.Join(signers, ","), "--network", "devnet"}
+	mirror := []string{"mirror", "--from", peer.url, "--signers", strings.Join(signers, ","), "--quorum=3", "--network", "devnet"}
 	expect(t, 0, " 0 invalid", "", "", append(mirror, "--database", node)...)
 	yesterday := time.Now().AddDate(0, 0, -1).Format(time.DateOnly)
 	export := func(database string) string {
