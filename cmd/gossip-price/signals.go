@@ -41,9 +41,10 @@ func stopRuleOf(c *cobra.Command) stopRule {
 	switch c.CommandPath() {
 	case "gossip-price", "gossip-price devnet", "gossip-price relay": // flush work in progress
 		return stopRule{grace: longGrace}
-	case "gossip-price org new", "gossip-price org join", "gossip-price org change", "gossip-price keygen":
+	case "gossip-price org new", "gossip-price org join", "gossip-price org change", "gossip-price keygen",
+		"gossip-price compose setup", "gossip-price compose handover":
 		return stopRule{grace: longGrace} // finish writing files
-	case "gossip-price migrate": // Postgres rolls back an unfinished transaction anyway
+	case "gossip-price migrate", "gossip-price compose migrate": // Postgres rolls back an unfinished transaction anyway
 		return stopRule{grace: shortGrace}
 	}
 	return stopRule{}
