@@ -301,9 +301,9 @@ main() {
   expect '^GAP  *BTC-USD' # the network doesn't sign this pair
   follow docs/guides/prices.md 'CREATE ROLE reader'
   GP_DATABASEURL="postgres://reader:READER_PASSWORD@db.example/gossip_price?sslmode=verify-full&sslrootcert=ca.pem" has_prices
-  follow_for 15 'event: certificate' docs/guides/prices.md "curl -fsS 'http://127.0.0.1:9000/v1/prices/latest?pair=ETH-USD'"
+  follow_for 15 'event: certificate' docs/guides/prices.md "curl -fsS 'http://127.0.0.1:9000/v1/prices/latest?pair=ETH-USD' | jq '"
   follow docs/guides/prices.md 'curl -fsS http://127.0.0.1:9000/v1/prices |'
-  follow_for 10 '0 ok, 1 failed' docs/guides/prices.md "curl -fsS 'http://127.0.0.1:9000/v1/prices/latest"
+  follow_for 10 '0 ok, 1 failed' docs/guides/prices.md "curl -fsS 'http://127.0.0.1:9000/v1/prices/latest?pair=ETH-USD' | jq .proof"
   grep -q '1 ok, 0 failed' /tmp/output
   block docs/guides/members.md quorum=3 | sed "s/=2026/=$(date -d '1 year' +%Y)/" >>roster.txt
   gossip-price prices --json | gossip-price verify --signers roster.txt >/dev/null
