@@ -285,10 +285,20 @@ use_binary() {
 check_other_deployments() {
   docker-compose down -v >&2
   check_postgres18_layout
-  POSTGRES_IMAGE=$(postgres_image) test/docs/consortium.sh & # both mostly wait
+  POSTGRES_IMAGE=$(postgres_image) run_script consortium & # both mostly wait
   consortium=$!
   change_members
-  wait "$consortium"
+  await_script consortium "$consortium"
+}
+
+# run_script runs test/docs/NAME.sh, and leaves a file if it passes: run_script NAME
+# wait can't tell minutes later, because bash forgets a job's status once another of its children gets the same PID.
+run_script() { "test/docs/$1.sh" && touch "$workdir/$1.passed"; }
+
+# await_script waits for a run_script in the background, and fails unless it passed: await_script NAME PID
+await_script() {
+  wait "$2" 2>/dev/null || true
+  [ -e "$workdir/$1.passed" ] || die "test/docs/$1.sh failed; see its messages above"
 }
 
 clean_up() {
@@ -342,11 +352,11 @@ main() {
   follow docs/guides/compose.md 'docker-compose -f' >&2
   docker-compose exec -T node2 /gossip-price config </dev/null | grep 'GP_LOGLEVEL.*debug' >&2
   use_binary
-  test/docs/services.sh & # after the last build, which may replace the image
+  run_script services & # after the last build, which may replace the image
   services=$!
-  POSTGRES_IMAGE=$(postgres_image) test/docs/generated.sh &
+  POSTGRES_IMAGE=$(postgres_image) run_script generated &
   generated=$!
-  POSTGRES_IMAGE=$(postgres_image) test/docs/upgraded.sh &
+  POSTGRES_IMAGE=$(postgres_image) run_script upgraded &
   upgraded=$!
   check_node_role
   check_secrets
@@ -379,10 +389,10 @@ main() {
   for service in node1 node2 node3 node4 bootstrap; do
     [ "$(docker inspect -f '{{.State.ExitCode}}' "$(docker-compose ps -a -q "$service")")" = 0 ] || die "$service did not shut down cleanly"
   done
-  wait "$services" || die "test/docs/services.sh failed; see its messages above"
+  await_script services "$services"
   if [ "${FULL:-}" = true ]; then check_other_deployments; fi
-  wait "$upgraded" || die "test/docs/upgraded.sh failed; see its messages above"
-  wait "$generated" || die "test/docs/generated.sh failed; see its messages above"
+  await_script upgraded "$upgraded"
+  await_script generated "$generated"
   say "passed in $SECONDS s"
 }
 
