@@ -66,10 +66,9 @@ func TestNewChoosesByzantineSafeQuorum(t *testing.T) {
 	}
 }
 
-// Readers assume a quorum of 3, and release 64e38eb can't read a quorum line.
-func TestRosterStatesQuorumUnlessItIsThree(t *testing.T) {
+func TestRosterStatesItsQuorum(t *testing.T) {
 	t.Parallel()
-	for nodes, want := range map[int][]string{3: nil, 4: nil, 5: {"quorum=4"}, 7: {"quorum=5"}} {
+	for nodes, want := range map[int][]string{3: {"quorum=3"}, 4: {"quorum=3"}, 5: {"quorum=4"}, 7: {"quorum=5"}} {
 		text := read(t, newOrg(t, nodes).Dir)["roster.txt"]
 		if got := regexp.MustCompile(`(?m)^quorum=.*`).FindAllString(text, -1); !slices.Equal(got, want) {
 			t.Errorf("%d nodes: got quorum lines %q, want %q", nodes, got, want)
