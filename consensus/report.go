@@ -180,9 +180,9 @@ func (r *Report) searchAnswers(pair price.Pair) (index int, found bool) {
 	})
 }
 
-// Disagrees reports whether more than half of the report's medians differ from the observation's prices by
+// disagrees reports whether more than half of the report's medians differ from the observation's prices by
 // more than maxDeviation, in parts per million. Only pairs present in both are compared (rule 4.10).
-func (r *Report) Disagrees(o *Observation, maxDeviation uint64) bool {
+func (r *Report) disagrees(o *Observation, maxDeviation uint64) bool {
 	var both, beyond int
 	next := 0 // index into o.Pairs, which is sorted like r.Answers
 	for i := range r.Answers {

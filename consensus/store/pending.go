@@ -21,7 +21,7 @@ import (
 // hasQuorum reports whether the signers that a row names are a quorum for its round. A pending price is omitted if
 // they aren't, or if its pair and round have a valid stored row (rule 4.11).
 //
-// stored must be a database from Open, and q must have neither Step nor Created.
+// stored must be a database from Open, and q must not have Created.
 func (j *Journal) ListWithPending(
 	ctx context.Context, stored Lister, q Query, hasQuorum func(*consensus.Row) bool,
 ) (Page, error) {

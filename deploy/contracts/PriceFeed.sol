@@ -53,7 +53,7 @@ contract PriceFeed is AggregatorV3Interface {
     /// @notice The pair is malformed. It must be two symbols of 1 to 12 uppercase letters or digits,
     /// separated by a dash, such as "ETH-USD".
     error BadPair(string pair);
-    /// @notice The address is not a GossipPrice contract, or is a v1 contract, which stores no price history.
+    /// @notice The address is not a GossipPrice contract.
     error NotAGossipPrice(address given);
 
     /// @notice Creates a feed, and extends the pair's history in the GossipPrice contract to 64 prices.

@@ -25,8 +25,6 @@ import (
 const (
 	// compiledDirEnv names a directory of compiled contracts to test instead of the committed ones.
 	compiledDirEnv = "TEST_CONTRACTS"
-	// firstRelease is the directory with the first release's compiled contracts.
-	firstRelease = "../../test/released/testdata/64e38eb/contracts"
 
 	blockTime = 12 * time.Second
 )

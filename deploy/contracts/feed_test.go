@@ -116,26 +116,3 @@ func TestContractFeedRejectsInvalidArguments(t *testing.T) {
 	expectRejected("NotAGossipPrice", reverting, "ETH-USD", 8)
 	expectRejected("NotAGossipPrice", c.priceFeed("AZ09AZ09AZ09-AZ09AZ09AZ09", 8).address, "ETH-USD", 8)
 }
-
-// The first release's feed works with the current contract. The current feed can't be deployed against the first
-// release's contract.
-func TestContractFeedCompatibilityAcrossReleases(t *testing.T) {
-	t.Parallel()
-	keys := forge.Keys(t, 4)
-	c := newChain(t).gossipPrice(keys, 3)
-	current := c.dir
-	c.dir = firstRelease
-	oldFeed := c.priceFeed("ETH-USD", 0)
-	oldContract := c.gossipPrice(keys, 3)
-	c.dir = current
-
-	round := c.now
-	c.wait(blockTime)
-	c.expect(done, "update", eth(t, 3000, round, keys...))
-	c.wait(blockTime)
-	oldFeed.expect(roundData(3000, round, round), "latestRoundData")
-	_, err := c.deploy("PriceFeed", oldContract.address, "ETH-USD", uint8(8))
-	if !errors.Is(err, revertError("NotAGossipPrice")) {
-		t.Errorf("deploy a feed for the first release's contract: error = %v, want NotAGossipPrice", err)
-	}
-}

@@ -46,12 +46,10 @@ func recordedNight(t *testing.T) (usd []string) {
 }
 
 // trade simulates a trader who pushes each recorded price, and trades at latest just before and after.
-func trade(t *testing.T, dir string) (inOneBlock, inTwoBlocks gains) {
+func trade(t *testing.T) (inOneBlock, inTwoBlocks gains) {
 	t.Helper()
 	keys := forge.Keys(t, 4)
-	chain := newChain(t)
-	chain.dir = dir
-	c := chain.gossipPrice(keys, 3)
+	c := newChain(t).gossipPrice(keys, 3)
 	price := func() *big.Int {
 		values, err := c.call("latest", "ETH-USD")
 		if err != nil {
@@ -79,10 +77,8 @@ func trade(t *testing.T, dir string) (inOneBlock, inTwoBlocks gains) {
 // go test -run TestSameBlockTrade -v ./deploy/contracts
 func TestSameBlockTradeEarnsNothing(t *testing.T) {
 	t.Parallel()
-	released, _ := trade(t, firstRelease)
-	inOneBlock, inTwoBlocks := trade(t, "")
+	inOneBlock, inTwoBlocks := trade(t)
 	table := "| Sell in | Rounds with profit above 0.3% | Largest profit |\n|---|---|---|\n" +
-		fmt.Sprintf("| Same block (v1 contract) | %s |\n", released) +
 		fmt.Sprintf("| Same block | %s |\n", inOneBlock) +
 		fmt.Sprintf("| Next block | %s |\n", inTwoBlocks)
 	compareWithDocs(t, "guides/solidity.md", "choice", table)

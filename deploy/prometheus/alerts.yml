@@ -685,8 +685,7 @@ groups:
             `--heartbeat`.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaynodessilent
 
-      # Allows twice the relay's heartbeat interval, which relays up to release 68b6298 need if the nodes set
-      # GP_DEVIATIONTHRESHOLD.
+      # Allows twice the relay's heartbeat interval, so that one late push doesn't page anyone.
       - alert: RelayFeedOld
         expr: |-
           time() - topk by (job, network, instance, pair) (1, gossip_price_relay_round_seconds)

@@ -672,14 +672,13 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: '{instance="a"}', value: 1}
-  - name: 'a ready relay with a silent pair, one whose nodes pause briefly, and one of an older release'
+  - name: 'a ready relay with a silent pair, and one whose nodes pause briefly'
     interval: 1m
     input_series:
       - {series: 'gossip_price_relay_nodes_silent{job="gossip-price-relay", instance="a", pair="ETH-USD"}', values: '0 1 1 0x7'}
       - {series: 'gossip_price_relay_nodes_silent{job="gossip-price-relay", instance="a", pair="EUR-USD"}', values: '0x10'}
       - {series: 'gossip_price_relay_nodes_silent{job="gossip-price-relay", instance="b", pair="ETH-USD"}', values: '0 1 0x8'}
       - {series: 'gossip_price_relay_ready{job="gossip-price-relay", instance="a"}', values: '1x10'}
-      - {series: 'gossip_price_relay_ready{job="gossip-price-relay", instance="older release"}', values: '1x10'}
     promql_expr_test:
       - expr: 'count by (instance, pair) (ALERTS{alertname="RelayNodesSilent", alertstate="firing"})'
         eval_time: 1m
@@ -697,7 +696,6 @@ tests:
       - {series: 'gossip_price_mirror_check{job="gossip-price-mirror", instance="a", name="sources"}', values: '2x30'}
       - {series: 'gossip_price_mirror_check{job="gossip-price-mirror", instance="a", name="store"}', values: '2x30'}
       - {series: 'gossip_price_mirror_stalled{job="gossip-price-mirror", instance="b"}', values: '0 1x3 0x25'}
-      - {series: 'gossip_price_mirror_check{job="gossip-price-mirror", instance="older release", name="price"}', values: '1x30'}
     promql_expr_test:
       - expr: 'count by (instance) (ALERTS{alertname="MirrorStalled", alertstate="firing"})'
         eval_time: 5m
@@ -780,7 +778,6 @@ tests:
       - {series: 'gossip_price_relay_spent{instance="crash"}', values: '0+0.125x24'}
       - {series: 'gossip_price_relay_spent{instance="steady"}', values: '2+0.002x5 0 2.014+0.002x17'}
       - {series: 'gossip_price_relay_spent{instance="calm"}', values: '0.1x10 1.4x13'}
-      - {series: 'gossip_price_relay_spent{instance="older release"}', values: '0+0.125x24'}
       - {series: 'gossip_price_relay_max_spend{instance="crash"}', values: '3x24'}
       - {series: 'gossip_price_relay_max_spend{instance="steady"}', values: '3x24'}
       - {series: 'gossip_price_relay_max_spend{instance="calm"}', values: '3x24'}

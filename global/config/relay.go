@@ -17,9 +17,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Relay is a valid set of relay settings. LoadRelay builds one from the environment, and a program that
-// embeds a relay may fill one in directly. The fields up to MaxSpend are named after the GP_RELAY variables,
-// in the same order.
+// Relay is a valid set of relay settings. LoadRelay builds one from the environment. The fields up to MaxSpend
+// are named after the GP_RELAY variables, in the same order.
 type Relay struct {
 	Nodes     []string // URLs
 	RPC       string   // one URL or several; see RPCURLs

@@ -203,7 +203,7 @@ func compare(value any, b string) (isEqual bool, _ error) {
 		return x.Cmp(y) == 0, nil
 	case areFlags && !mayBeCodes:
 		return flagA == flagB, nil
-	case areFlags && flagA == flagB && hasNumber: // such as "1" and Y, which releases have read both ways
+	case areFlags && flagA == flagB && hasNumber: // such as "1" and Y, which may be a flag or two codes
 		return false, errAmbiguous
 	case isText && isWord(a) && isWord(b):
 		return strings.EqualFold(a, b), nil

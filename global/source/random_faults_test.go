@@ -54,7 +54,7 @@ func forEachSeed(t *testing.T, seeds, maxPairs int, test func(*testing.T, *simul
 				random.Shuffle(4, func(i, j int) { s.names[i+1], s.names[j+1] = s.names[j+1], s.names[i+1] })
 				s.names = s.names[:2+random.IntN(4)]
 				s.testMarket = newExchanges(t, s.names, func(w http.ResponseWriter, r *http.Request) { s.serve(t, w, r) })
-				s.Rule = oneOf(random, source.First, source.First, source.Median)
+				s.UseRule(oneOf(random, source.First, source.First, source.Median))
 				s.Interval = oneOf(random, 5*time.Second, 15*time.Second, 30*time.Second)
 				test(t, s)
 			})
@@ -199,7 +199,7 @@ func TestFetchRespectsRateLimitsUnderRandomFaults(t *testing.T) {
 func TestBulkSourceCanVetoOrConfirmEveryPair(t *testing.T) {
 	t.Parallel()
 	forEachSeed(t, 40, 12, func(t *testing.T, s *simulation) {
-		s.Rule = source.First
+		s.UseRule(source.First)
 		for round := range 15 {
 			s.change()
 			votes := s.votesBy(min(5*time.Second, s.Interval*3/4))

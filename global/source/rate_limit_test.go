@@ -228,7 +228,7 @@ func TestRateLimitedSourceServesThePairThatNeedsIt(t *testing.T) {
 				live(all)(w, r)
 			}
 		})
-		w.Minimum = 3
+		w.UseMinimum(3)
 		if _, err := w.round(t, 30*time.Second, pairs...); err != nil || w.requestsTo("gemini") != 2 {
 			t.Errorf("got the requests %q (error: %v), want all prices and 2 requests to gemini", w.requests, err)
 		}
@@ -406,7 +406,7 @@ func TestMockServerIsNotSubjectToRateLimits(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				w := newWithPriceURL(t, defaults, c.handler(newSources(t, pairs...)))
-				w.Minimum = len(defaults)
+				w.UseMinimum(len(defaults))
 				for range 3 {
 					if took, err := w.round(t, c.round, pairs...); took != 0 || err != nil || len(w.errs) > 0 {
 						t.Errorf("took %s with the errors %v, %v, want no delay and no error", took, err, w.errs)

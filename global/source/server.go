@@ -6,7 +6,7 @@ type server int
 
 const (
 	realExchange server = iota
-	replayServer        // a Replay of any release, at Config.URL
+	replayServer        // a Replay at Config.URL
 	mockOrProxy         // anything else at Config.URL, including a Replay until its first response in a fetch
 )
 
@@ -30,10 +30,9 @@ func (s server) isPaced(q *queue) bool {
 	return s == realExchange
 }
 
-// knowsSelection reports whether a bulk call may select its pairs. Mocks, and the Replays of releases up to 68b6298,
-// know the call only by its exact URL. Those Replays send the same headers as later ones.
+// knowsSelection reports whether a bulk call may select its pairs. A mock knows the call only by its exact URL.
 func (s server) knowsSelection() bool { return s == realExchange }
 
-// mayLackBulkCall reports whether the server may know only single-pair requests, as mocks written for release 64e38eb
-// do. An exchange that fails a bulk call would fail those too, and they would use up its rate limit.
+// mayLackBulkCall reports whether the server may know only single-pair requests, as a simple mock does. An
+// exchange that fails a bulk call would fail those too, and they would use up its rate limit.
 func (s server) mayLackBulkCall() bool { return s == mockOrProxy }

@@ -31,7 +31,7 @@ type priceCounter struct {
 }
 
 // maxRecent is far larger than the window in which nodes report duplicates.
-const maxRecent = 100 * MaxPairs
+const maxRecent = 100 * maxPairs
 
 func (s *priceCounter) add(k priceKey) {
 	if s.recent[k] {

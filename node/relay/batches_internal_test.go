@@ -40,7 +40,7 @@ func TestThousandPairsAreSplitIntoBatches(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
 	const manyPairs = 1000 // the documented limit
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.start(pairs(manyPairs))
 		r.give(w.rows(3000, r.Pairs)...)
 		w.wait(40 * time.Second)
@@ -85,7 +85,7 @@ func TestChainAndRPCLimitsShrinkBatch(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startWithRPC(test.handler, pairs(70))
 				for i := range 6 {
 					r.give(w.rows(3000+1000*i, r.Pairs)...)
@@ -107,7 +107,7 @@ func TestLowFundsShrinkBatch(t *testing.T) {
 	for _, wantText := range []string{"fund the relay account", "GP_RELAYMAXSPEND"} {
 		t.Run(wantText, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				budget := new(big.Int).Mul(w.head().BaseFee, big.NewInt(600_000))
 				r := w.start(pairs(100), func(o *Options) {
 					if wantText == "GP_RELAYMAXSPEND" {
@@ -146,7 +146,7 @@ func TestRelaysPayForEachBatchOnce(t *testing.T) {
 	for name, alive := range map[string][]int{"all": {0, 1, 2}, "the first is dead": {1, 2}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				const batches = 5
 				rows := w.rows(3000, storetest.Pairs(batches*sender.MaxPrices))
 				others := forge.Addresses(w.payers)
@@ -200,7 +200,7 @@ func TestLargeBatchesPassEthereumsGasCap(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startWithRPC(test.rpc, pairs(sender.MaxPrices))
 				for end := time.Now().Add(test.within); time.Now().Before(end); w.wait(settle) {
 					r.give(w.rows(3000, r.Pairs)...)

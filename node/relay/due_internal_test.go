@@ -21,7 +21,7 @@ func (w *world) skipToNext(round time.Duration) {
 // A small move restarts the nodes' heartbeat interval, so their next price comes 50 minutes too late.
 func TestHeartbeatDoesNotWaitForTheNodes(t *testing.T) {
 	t.Parallel()
-	withEachContract(t, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startWithSparseNodes()
 		w.skip(50*time.Minute - settle)
 		w.deliver("3009", r)
@@ -35,7 +35,7 @@ func TestHeartbeatDoesNotWaitForTheNodes(t *testing.T) {
 func TestLongMaxAgeDoesNotExcuseAnOldPrice(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startWithSparseNodes()
 		w.skip(time.Hour + maxExtraPause + 2*time.Minute)
 		r.expectNotReady("after the heartbeat interval plus a round", "not sending new prices")
@@ -48,7 +48,7 @@ func TestHeartbeatCostsOnePushIfNodesSignEveryRound(t *testing.T) {
 	for heartbeat, want := range map[time.Duration]int{time.Hour: 3, 15 * time.Minute: 7} {
 		t.Run(heartbeat.String(), func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				w.govern("configure", "3abcd", uint32(11*60))
 				r := w.start(func(o *Options) { o.Heartbeat = heartbeat })
 				for range 13 {
@@ -70,7 +70,7 @@ func TestMissedMoveIsSupersededAndNeverPushed(t *testing.T) {
 	for usd, outage := range map[string]rpcHandler{"2400": on(sendMethod, reject("no")), "3600": reject("no")} {
 		t.Run(usd, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startWithSparseNodes()
 				r.rpc.set(outage)
 				r.give(w.row(usd))
@@ -91,7 +91,7 @@ func TestMissedMoveIsSupersededAndNeverPushed(t *testing.T) {
 // After a reconnect, the latest price can arrive before a dip that the node stores late.
 func TestDipThatArrivesAfterTheRecoveryIsClosed(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		dip := w.row("2400")
 		w.wait(5 * time.Second)

@@ -50,7 +50,7 @@ func TestSpendingIncludesOperatorFee(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				fields := map[string]any{"gasUsed": "0x186a0", "effectiveGasPrice": "0x0"}
 				maps.Copy(fields, test.fields)
 				r := w.startWithRPC(withReceiptFields(fields))
@@ -80,7 +80,7 @@ func chargingGasLimit(other rpcHandler) rpcHandler {
 // Another relay's transaction is mined between this relay's estimate and its transaction.
 func TestLostRaceIsNotOutOfGasWhenGasLimitIsCharged(t *testing.T) {
 	t.Parallel()
-	withEachContract(t, func(w *world) {
+	with(t, func(w *world) {
 		late := w.startWithRPC(chargingGasLimit(on(sendMethod, slow(2*time.Second))))
 		w.deliver("3000", late, w.start(w.secondPayer))
 		w.expect("after both", "3000.00", 2)
@@ -105,7 +105,7 @@ func TestOutOfGasRaisesMargin(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startWithRPC(rpc)
 				w.deliver("3000", r)
 				w.wait(settle) // a failed replay is retried
@@ -122,7 +122,7 @@ func TestOutOfGasRaisesMargin(t *testing.T) {
 func TestGasMarginReturnsToInitialValue(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startWithRPC(chargingGasLimit(estimateTimes(70)))
 		w.deliver("3000", r)
 		w.expect("with a low estimate", "3000.00", 2)
@@ -142,7 +142,7 @@ func TestGasMarginReturnsToInitialValue(t *testing.T) {
 func TestPersistentlyLowEstimatesRarelyRevert(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startWithRPC(estimateTimes(70))
 		for i := range 30 {
 			w.deliver(strconv.Itoa(3000+100*i), r)

@@ -14,7 +14,7 @@ import (
 const haltInterval = 10 * time.Second
 
 // watchHalts records the nodes' halts and their view of the late pairs while any price is overdue, until ctx is
-// canceled. It polls, because released relays would reject a new kind of event in the stream.
+// canceled. It polls, because a relay of the last release would reject a new kind of event in the stream.
 func (r *Relay) watchHalts(ctx context.Context, nodes []*api.Client) {
 	for global.Wait(ctx, reportEvery) {
 		s := r.snapshot()

@@ -12,7 +12,7 @@ import (
 func TestHaltExcusesAnOldPriceOnlyWhileItIsReported(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		w.skip(2 * time.Hour)
 		r.expectChain(health.Failing, "not sending new prices")
@@ -35,7 +35,7 @@ func TestHaltExcusesAnOldPriceOnlyWhileItIsReported(t *testing.T) {
 func TestHaltDoesNotExcuseALateDeliveryAfterIt(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		w.govern("configure", "3abcd", uint32(time.Hour.Seconds()))
 		w.skip(3 * time.Hour)
@@ -52,7 +52,7 @@ func TestHaltDoesNotExcuseALateDeliveryAfterIt(t *testing.T) {
 
 func TestRelayWarnsBeforeItsHeartbeatIfTheNodesStopSigning(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		const round = 10 * time.Minute
 		w.govern("configure", "3abcd", uint32(2*time.Minute/time.Second))
 		r := w.start()
@@ -73,7 +73,7 @@ func TestRelayWarnsBeforeItsHeartbeatIfTheNodesStopSigning(t *testing.T) {
 
 func TestRelayWarnsIfTheNodesStopAfterItsFirstRound(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		w.skip(testMaxAge*time.Second + 3*haltInterval)
 		r.expectChain(health.Warning, "stopped sending ETH-USD")
@@ -94,7 +94,7 @@ func TestHaltDoesNotExcuseAWrongOrMissingPrice(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				w.startReady().stop()
 				w.skip(2 * time.Hour)
 				closing := w.row(test.closing)

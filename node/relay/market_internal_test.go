@@ -83,7 +83,7 @@ func (m *feeMarket) open(t *testing.T, blockTime time.Duration) {
 			m.chain.outside(func() { m.check(m.mineAt(now)) })
 		}
 	}()
-	m.deploy(newContract)
+	m.deploy(currentContract)
 	m.wait(blockTime)
 }
 

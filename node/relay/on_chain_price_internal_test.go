@@ -53,7 +53,7 @@ func TestForgedPriceFailsReadiness(t *testing.T) {
 			if name != "alternating with a relay" {
 				skip.UnlessSlow(t)
 			}
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startReady()
 				r.rpc.set(test.rpc)
 				r.signEvery5s(65, func(second int) {
@@ -74,7 +74,7 @@ func TestForgedPriceFailsReadiness(t *testing.T) {
 
 func TestForgedPriceFailsReadinessAfterRestart(t *testing.T) {
 	t.Parallel()
-	withEachContract(t, func(w *world) {
+	with(t, func(w *world) {
 		honest := w.row("3000")
 		w.wait(3 * time.Second)
 		w.store("1", 2*time.Second)
@@ -94,7 +94,7 @@ func TestForgedPriceFailsReadinessAfterRestart(t *testing.T) {
 // Another relay's node can be faster than ours, and a round can have two certificates.
 func TestHonestPriceFromElsewhereStaysReady(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady(func(o *Options) { o.Threshold = 0 })
 		w.skip(idleInterval - 2*settle)
 		w.store("3100", 2*time.Second)
@@ -111,7 +111,7 @@ func TestHonestPriceFromElsewhereStaysReady(t *testing.T) {
 func TestSignerChangesDoNotResetDeadline(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		r.rpc.set(on(sendMethod, lose))
 		for i := range 6 {
@@ -141,7 +141,7 @@ func TestFastChainClockIsNotBlamedOnNodes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startReady()
 				w.lag.Store(-int64(test.ahead))
 				for range 9 {
@@ -160,7 +160,7 @@ func TestFastChainClockIsNotBlamedOnNodes(t *testing.T) {
 func TestSlowerNodeDoesNotFailReadiness(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		both := func(o *Options) { o.Others = []signing.Address{w.payers[0].Address(), w.payers[1].Address()} }
 		fast, slow := w.start(both), w.start(both, w.secondPayer)
 		w.deliver("3000", fast, slow)

@@ -64,7 +64,7 @@ func TestRelayWorksWithOtherServersThanGoEthereum(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startWithRPC(server)
 				w.wait(settle)
 				w.deliver("3000", r)
@@ -88,7 +88,7 @@ func TestLargeReadIsSplitWhateverTheRejectionSays(t *testing.T) {
 		}
 		return c.pass()
 	})
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startWithRPC(limited, pairs(51))
 		w.wait(settle)
 		r.give(w.rows(3000, r.Pairs[50:])...)

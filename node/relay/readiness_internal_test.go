@@ -34,7 +34,7 @@ func (w *world) moveEachSecond(d time.Duration, after func(), relays ...*running
 
 func TestNotReadyBeforeFirstPrice(t *testing.T) {
 	t.Parallel()
-	withEachContract(t, func(w *world) {
+	with(t, func(w *world) {
 		r := w.start()
 		w.wait(time.Second)
 		r.give(w.row("3000"))
@@ -58,7 +58,7 @@ func TestNotReadyBeforeFirstPrice(t *testing.T) {
 // A relay that has just started can't know how long a price has been due.
 func TestNotReadyAfterRestartWhileBehind(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		w.startReady().stop()
 		r := w.startWithRPC(on(sendMethod, lose))
 		w.moveEachSecond(settle, func() {
@@ -86,7 +86,7 @@ func TestReadinessDoesNotFlapWhilePricesArrive(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startReady()
 				r.rpc.set(handler)
 				w.moveEachSecond(time.Minute, func() { r.expectReady("while prices move") }, r)
@@ -129,7 +129,7 @@ func TestRPCFaultsFailReadinessUntilFixed(t *testing.T) {
 			if name != "lost" && name != "rate limited" {
 				skip.UnlessSlow(t)
 			}
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startReady()
 				r.rpc.set(test.handler)
 				w.moveEachSecond(usualDeliveryTime+time.Second, func() {}, r)
@@ -149,7 +149,7 @@ func TestRPCFaultsFailReadinessUntilFixed(t *testing.T) {
 
 func TestOverduePriceIsReportedWithAgeAndCause(t *testing.T) {
 	t.Parallel()
-	withEachContract(t, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		r.rpc.set(on(sendMethod, reject("not in your plan")))
 		r.give(w.row("3030"))
@@ -179,7 +179,7 @@ func TestStalledChainFailsReadiness(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startReady()
 				stop(w, r)
 				w.moveEachSecond(usualDeliveryTime+2*busyInterval, func() {}, r)
@@ -191,7 +191,7 @@ func TestStalledChainFailsReadiness(t *testing.T) {
 
 func TestSilentNodesFailReadiness(t *testing.T) {
 	t.Parallel()
-	withEachContract(t, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		w.skip(r.Heartbeat + testMaxAge*time.Second - settle)
 		r.expectReady("within heartbeat and maxAge")
@@ -206,7 +206,7 @@ func TestSilentNodesFailReadiness(t *testing.T) {
 
 func TestUnsignedPairFailsReadiness(t *testing.T) {
 	t.Parallel()
-	withEachContract(t, func(w *world) {
+	with(t, func(w *world) {
 		r := w.start(func(o *Options) { o.Pairs = []price.Pair{"ETH-USD", "XYZ-USD"} })
 		w.deliver("3000", r)
 		w.wait(usualDeliveryTime)
@@ -219,7 +219,7 @@ func TestUnsignedPairFailsReadiness(t *testing.T) {
 func TestUnfundedRelayIsReadyIfAnotherDelivers(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		key, err := signing.GenerateKey()
 		w.check(err)
 		unfunded := w.start(func(o *Options) { o.Key = key })
@@ -240,7 +240,7 @@ func TestUnfundedRelayIsReadyIfAnotherDelivers(t *testing.T) {
 // can't vouch for it.
 func TestIdleRelayToleratesOnlyShortRPCOutage(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		r.rpc.set(respond(http.StatusTooManyRequests, ""))
 		w.skip(idleInterval)
@@ -260,7 +260,7 @@ func TestIdleRelayToleratesOnlyShortRPCOutage(t *testing.T) {
 
 func TestRPCOutageAtStartBacksOff(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startWithRPC(respond(http.StatusTooManyRequests, ""))
 		w.skip(time.Hour)
 		r.expectNotReady("in the outage", "429")
@@ -272,7 +272,7 @@ func TestRPCOutageAtStartBacksOff(t *testing.T) {
 
 func TestChainIDChangeStopsPushing(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		r.rpc.set(on("eth_chainId", func(*call) rpcResponse { return result("0xa") }))
 		w.deliver("3100", r)
@@ -283,17 +283,27 @@ func TestChainIDChangeStopsPushing(t *testing.T) {
 
 func TestMissingContractFailsReadiness(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.start(func(o *Options) { o.Contract = w.payers[2].Address() })
 		w.wait(2 * time.Second)
 		r.expectNotReady("at once", "no contract at GP_RELAYCONTRACT", "on chain 1337")
 	})
 }
 
+func TestV1ContractFailsReadinessAndNamesTheUpgradeStep(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		w.deploy("../../test/released/testdata/64e38eb/contracts/GossipPrice.json")
+		r := w.start()
+		w.wait(2 * time.Second)
+		r.expectNotReady("at once", `"Replace a v1 contract" in CHANGELOG.md`)
+	})
+}
+
 // The RPC reports the wrong chain ID at first, and is then fixed.
 func TestRelayRecoversFromWrongChainIDAtStart(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		wrongID := on("eth_chainId", func(*call) rpcResponse { return result("0xa") })
 		r := w.startWithRPC(wrongID)
 		w.deliver("3000", r)
@@ -314,7 +324,7 @@ func TestRelayRecoversFromWrongChainIDAtStart(t *testing.T) {
 // While the next transaction's estimate hangs, the relay must not report the previous one as pending.
 func TestMinedTransactionIsNotBlamedForDelay(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.start()
 		r.give(w.row("3000"))
 		w.wait(busyInterval + time.Second)
@@ -329,7 +339,7 @@ func TestMinedTransactionIsNotBlamedForDelay(t *testing.T) {
 // The JSON log names the account that pays for gas. A signing.Key would be encoded as {}.
 func TestJSONLogNamesThePayer(t *testing.T) {
 	t.Parallel()
-	withEachContract(t, func(w *world) {
+	with(t, func(w *world) {
 		log := new(logBuffer)
 		w.start(func(o *Options) { o.Log = slog.New(slog.NewJSONHandler(log, nil)) })
 		w.wait(time.Second)

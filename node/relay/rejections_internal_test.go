@@ -37,7 +37,7 @@ func (r *running) expectChain(want health.State, words ...string) {
 // Member e has replaced a, but the contract doesn't know. Only the rounds that b, c and d sign are valid.
 func TestWarnsWhileMostRoundsAreRejected(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		for range 5 {
 			for _, signers := range []string{"bce", "cde", "bde", "bcd"} {
@@ -56,7 +56,7 @@ func TestWarnsWhileMostRoundsAreRejected(t *testing.T) {
 
 func TestRejectedRoundsAreCountedPerPair(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		pairs := []price.Pair{"BTC-USD", "ETH-USD", "SOL-USD"}
 		r := w.start(func(o *Options) { o.Pairs = pairs })
 		r.give(w.rows(3000, pairs)...)
@@ -82,7 +82,7 @@ func TestRejectedRoundsAreCountedPerPair(t *testing.T) {
 func TestOutdatedContractIsBlamedOnRejectedRounds(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		for range 7 {
 			w.skip(10 * time.Minute)
@@ -99,7 +99,7 @@ func TestOutdatedContractIsBlamedOnRejectedRounds(t *testing.T) {
 func TestRareRejectedRoundsFailCheckAtOnce(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		for range 8 {
 			row := w.row("3000")
@@ -132,7 +132,7 @@ func TestOneFaultyNodeCausesNoRejectedRounds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startReady()
 				for _, signers := range []string{"3abcd", "3abc"} {
 					r.offer(w.row("3000"))
@@ -151,7 +151,7 @@ func TestOneFaultyNodeCausesNoRejectedRounds(t *testing.T) {
 // The contract matches the last valid price, but the rejected one has moved.
 func TestRelayThatRejectsPricesDoesNotClaimUpToDate(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.start()
 		r.offer(w.row("3000"))
 		r.offer(w.rowAt(time.Now(), "2000", "bce"))

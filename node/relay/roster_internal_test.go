@@ -49,7 +49,7 @@ func (w *world) withRoster(length time.Duration, terms ...string) func(*Options)
 // A term's last price is pushed after the term has ended, with the signature of the member that left.
 func TestLastPriceOfEndedTermIsPushed(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		date := time.Now().Add(5 * time.Second)
 		w.govern("schedule", "3bcde", uint64(date.Unix()))
 		w.wait(settle)
@@ -66,7 +66,7 @@ func TestLastPriceOfEndedTermIsPushed(t *testing.T) {
 // Anyone can add a signature to a price, and the owner may call configure while the price is queued.
 func TestSignaturesAreChosenAtSendTime(t *testing.T) {
 	t.Parallel()
-	withEachContract(t, func(w *world) {
+	with(t, func(w *world) {
 		r := w.start()
 		r.give(w.rowAt(time.Now(), "3000", "abcei"))
 		w.configure("3bcde")
@@ -78,7 +78,7 @@ func TestSignaturesAreChosenAtSendTime(t *testing.T) {
 func TestRevokeDropsCachedForgedPrices(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		w.deliver("1", r)
 		r.give(w.rowAt(time.Now().Add(24*time.Hour), "2", "abc"))
@@ -97,7 +97,7 @@ func TestRevokeDropsCachedForgedPrices(t *testing.T) {
 // The honest price may arrive before the relay has seen the revoke call.
 func TestHonestPriceRightAfterRevokeIsPushed(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		r.give(w.rowAt(time.Now().Add(24*time.Hour), "2", "abc"))
 		w.govern("revoke", "2de", uint32(testMaxAge))
@@ -109,7 +109,7 @@ func TestHonestPriceRightAfterRevokeIsPushed(t *testing.T) {
 
 func TestRelayReportsUnsuitableContractSigners(t *testing.T) {
 	t.Parallel()
-	withEachContract(t, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		w.configure("4abcd")
 		w.skip(idleInterval)
@@ -134,7 +134,7 @@ func TestRelayReportsUnsuitableContractSigners(t *testing.T) {
 
 func TestRelayRejectsKeyRemovedFromRoster(t *testing.T) {
 	t.Parallel()
-	withEachContract(t, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady(w.withRoster(time.Hour, "3abcd", "3bcde"))
 		if r.log.count("contract does not match roster") != 1 {
 			w.t.Errorf("want one warning that the contract does not match the roster:\n%s", r.log)
@@ -153,7 +153,7 @@ func TestRelayRejectsKeyRemovedFromRoster(t *testing.T) {
 
 func TestNewRosterDropsForgedPrice(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.start(w.withRoster(time.Hour, "3abcd"))
 		r.give(w.rowAt(time.Now().Add(20*time.Second), "9000", "abc"))
 		writeRoster(w.t, r.SignersFile, time.Time{}, time.Hour, "3bcd")

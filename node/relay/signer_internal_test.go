@@ -71,7 +71,7 @@ func (r *running) expectSigner(want health.State, words ...string) {
 // The transaction reaches the mempool, but the responses are lost, so the relay submits it again.
 func TestRemoteKeyResubmitsTheSameTransaction(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		kms := w.newKMS(w.payers[0])
 		r := w.startWithRPC(twice(func(c *call) rpcResponse {
 			c.pass()
@@ -99,7 +99,7 @@ func TestRemoteKeyResubmitsTheSameTransaction(t *testing.T) {
 
 func TestRemoteKeySignsNothingOverTheLimit(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		kms := w.newKMS(w.payers[0])
 		r := w.start(kms.use, func(o *Options) { o.MaxSpend = big.NewInt(1) })
 		w.deliver("3000", r)
@@ -110,7 +110,7 @@ func TestRemoteKeySignsNothingOverTheLimit(t *testing.T) {
 
 func TestSignerOutageMakesTheOnlyRelayUnready(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		kms := w.newKMS(w.payers[0])
 		r := w.startReady(kms.use)
 		r.expectSigner(health.OK, "awskms://gas")
@@ -129,7 +129,7 @@ func TestSignerOutageMakesTheOnlyRelayUnready(t *testing.T) {
 
 func TestSignerIsTestedOnlyWhileItFails(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		kms := w.newKMS(w.payers[0])
 		r := w.startReady(kms.use)
 		kms.down.Store(true)
@@ -153,7 +153,7 @@ func TestSignerIsTestedOnlyWhileItFails(t *testing.T) {
 
 func TestSignerErrorDoesNotShrinkTheBatch(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		kms := w.newKMS(w.payers[0])
 		kms.down.Store(true)
 		pairs := []price.Pair{"BTC-USD", "ETH-USD"}

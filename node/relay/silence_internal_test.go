@@ -37,7 +37,7 @@ func (r *running) expectSilence(when string, gauge float64, warnings, recoveries
 
 func TestSilenceIsLoggedAndExportedWhileTheRelayStaysReady(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady()
 		w.skip(testMaxAge*time.Second - settle)
 		r.expectSilence("at maxAge", 0, 0, 0)

@@ -73,7 +73,7 @@ func TestSpendingMatchesReceipts(t *testing.T) {
 			if name != "mined but rejected" {
 				skip.UnlessSlow(t)
 			}
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startReady()
 				r.rpc.set(fault)
 				for i := range 3 {
@@ -99,7 +99,7 @@ func TestSpendingIncludesDataFee(t *testing.T) {
 	} {
 		t.Run(l1Fee, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startWithRPC(on("eth_getTransactionReceipt", withField("l1Fee", l1Fee)),
 					func(o *Options) { o.MaxSpend = big.NewInt(1e18) })
 				w.deliver("3000", r)
@@ -121,7 +121,7 @@ func TestSpendingAssumesMaxCostWithoutReceipt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startWithRPC(on("eth_getTransactionReceipt", fault))
 				w.deliver("3000", r)
 				if got, want := r.gauge("spent"), spending.Ether(r.rpc.sent()[0].Cost()); got != want {
@@ -135,7 +135,7 @@ func TestSpendingAssumesMaxCostWithoutReceipt(t *testing.T) {
 // The relay stops right after each transaction, so it never sees a receipt.
 func TestRestartLoopDoesNotUndercountSpending(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		dir := w.t.TempDir()
 		inDir := func(o *Options) { o.DataDir = dir }
 		for i := range 4 {
@@ -154,7 +154,7 @@ func TestRestartLoopDoesNotUndercountSpending(t *testing.T) {
 // A lagging server makes the relay sign the same transaction again, so it gets the same receipt twice.
 func TestResentTransactionCountsOnce(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		row := w.row("3000")
 		w.wait(2 * time.Second)
 		w.stalled.Store(true)
@@ -185,7 +185,7 @@ func TestResentTransactionCountsOnce(t *testing.T) {
 
 func TestStartupLogSaysHowManyPushesTheLimitsBuy(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.start(func(o *Options) { o.MaxSpend = big.NewInt(params.Ether / 20) })
 		expectContains(w.t, r.log.String(), "pushes=15 pairs=1")
 	})
@@ -193,7 +193,7 @@ func TestStartupLogSaysHowManyPushesTheLimitsBuy(t *testing.T) {
 
 func TestUnminedBidIsNotSpentAfterRestart(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		dir := w.t.TempDir()
 		inDir := func(o *Options) { o.DataDir = dir }
 		r := w.startWithRPC(on(sendMethod, lose), inDir)
@@ -210,7 +210,7 @@ func TestUnminedBidIsNotSpentAfterRestart(t *testing.T) {
 func TestBudgetWarnsFromHalfOfTheLimitUntilMidnight(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		w.skip(12*time.Hour - 2*time.Minute)
 		r := w.startWithRPC(withReceiptFields(map[string]any{"l1Fee": hexutil.Uint64(params.Ether / 10)}))
 		warns := func() bool {

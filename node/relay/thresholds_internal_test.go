@@ -19,7 +19,7 @@ func ownThreshold(pair price.Pair, ppm uint64) func(*Options) {
 
 func TestEachPairIsPushedAtItsOwnThreshold(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		all := storetest.Pairs(20)
 		tight, loose, other := all[0], all[1], all[2]
 		r := w.start(pairs(20), func(o *Options) { o.Thresholds = map[price.Pair]uint64{tight: 1_000, loose: 20_000} })
@@ -62,7 +62,7 @@ func TestPriceIsPushedIfTheMarketCanPassTheThresholdUnsigned(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startReady()
 				r.setNodeThresholds(test.nodes)
 				r.setNodeThresholds(nil) // the nodes are unreachable for a moment
@@ -77,7 +77,7 @@ func TestPriceIsPushedIfTheMarketCanPassTheThresholdUnsigned(t *testing.T) {
 
 func TestUndeliveredExtraPriceMakesRelayUnready(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady(func(o *Options) { o.DeviationThreshold = 5_000 })
 		r.rpc.set(on(sendMethod, lose))
 		w.deliver("3013", r)
@@ -88,7 +88,7 @@ func TestUndeliveredExtraPriceMakesRelayUnready(t *testing.T) {
 
 func TestMissedSpikeIsMeasuredByThePairsThreshold(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady(ownThreshold("ETH-USD", 1_000))
 		r.give(w.rowAt(time.Now().Add(-time.Second), "3006", "abc"))
 		w.deliver("3001", r)
@@ -98,7 +98,7 @@ func TestMissedSpikeIsMeasuredByThePairsThreshold(t *testing.T) {
 
 func TestUndeliveredMoveMakesRelayUnreadyAtThePairsThreshold(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startReady(ownThreshold("ETH-USD", 1_000))
 		r.rpc.set(on(sendMethod, lose))
 		w.deliver("3006", r)
@@ -110,7 +110,7 @@ func TestUndeliveredMoveMakesRelayUnreadyAtThePairsThreshold(t *testing.T) {
 // The second relay sees a different valid price for the round that the first has pushed.
 func TestPriceWithinThePairsThresholdIsNotDisputed(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		round := time.Now()
 		w.startReady().stop()
 		r := w.start(w.secondPayer, ownThreshold("ETH-USD", 20_000))
@@ -135,7 +135,7 @@ func (w *world) waitForOrder(step time.Duration, places map[*running]int) {
 // more than one push that is paid twice.
 func TestRelaysWithDifferentThresholdsResumeTakingTurns(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		both := func(o *Options) { o.Others = forge.Addresses(w.payers[:2]) }
 		tight, loose := w.start(both, ownThreshold("ETH-USD", 1_000)), w.start(both, w.secondPayer)
 		w.deliver("3000", tight, loose)

@@ -55,7 +55,7 @@ func TestUnminedPushNamesFeeLimitOnlyIfOthersPayMore(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				r := w.startWithRPC(test.tips.neverMine)
 				w.deliver("3000", r)
 				if got := r.checkChain().Detail; strings.Contains(got, "GP_RELAYMAXFEE is 50") != test.named {
@@ -80,7 +80,7 @@ func TestSpareWarnsUntilOneOfItsTransactionsIsMined(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				takeTurns := func(o *Options) { o.Others = forge.Addresses(w.payers[:2]) }
 				spare, other := w.startWithRPC(test.rpc, takeTurns), w.start(w.secondPayer, takeTurns)
 				for i := 0; i < 50 && len(spare.rpc.sent()) < 3; i++ {
@@ -110,7 +110,7 @@ func TestLosingARaceCausesNoWarning(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				loser, winner := w.startWithRPC(rpc), w.start(w.secondPayer)
 				for i := range 4 {
 					w.deliver(strconv.Itoa(3000+100*i), loser, winner)
@@ -128,7 +128,7 @@ func TestLosingARaceCausesNoWarning(t *testing.T) {
 
 func TestHeldPushNamesFeeLimitOnceTipsRise(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startWithRPC(shownTips{1, 1, 1}.neverMine)
 		w.deliver("3000", r)
 		w.wait(time.Minute) // by now, most attempts repeat the last bid

@@ -35,7 +35,7 @@ func TestLostTransactionIsSentAgainIfRaisesAreRejected(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, newContract, func(w *world) {
+			with(t, func(w *world) {
 				var first atomic.Pointer[types.Transaction]
 				isFirst := func(tx *types.Transaction) bool { return first.CompareAndSwap(nil, tx) }
 				isRaised := func(tx *types.Transaction) bool { return tx.GasTipCapCmp(first.Load()) > 0 }
@@ -51,7 +51,7 @@ func TestLostTransactionIsSentAgainIfRaisesAreRejected(t *testing.T) {
 // The relay takes this rejection for a demand to pay more, although only a smaller batch helps.
 func TestBatchShrinksIfNoBidIsAccepted(t *testing.T) {
 	t.Parallel()
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		isLarge := func(tx *types.Transaction) bool { return tx.Gas() > 200_000 }
 		r := w.startWithRPC(faultIf(isLarge, reject("total fee not allowed"), passThrough), pairs(2))
 		r.give(w.rows(3000, r.Pairs)...)
@@ -76,7 +76,7 @@ func isAboveGasCap(tx *types.Transaction) bool { return tx.Gas() > params.MaxTxG
 func TestPricesShareATransactionIfGasUnitsAreSmall(t *testing.T) {
 	t.Parallel()
 	beforeOsaka := func(_ *node.Config, chain *ethconfig.Config) { chain.Genesis.Config.OsakaTime = nil }
-	with(t, newContract, func(w *world) {
+	with(t, func(w *world) {
 		r := w.startWithRPC(estimateTimes(300*100), pairs(3))
 		r.give(w.rows(3000, r.Pairs)...)
 		w.wait(settle)

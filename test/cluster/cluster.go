@@ -181,7 +181,7 @@ func (c *Cluster) newProcess(number int, key signing.Key) *Process {
 	p := &Process{Program: c.binary, Number: number, Folder: dir, cluster: c}
 	p.address = fmt.Sprint("/ip4/127.0.0.1/tcp/", port)
 	if !c.direct {
-		p.link = NewProxy(c.t, fmt.Sprint("127.0.0.1:", port))
+		p.link = newProxy(c.t, fmt.Sprint("127.0.0.1:", port))
 		p.address = p.link.address()
 	}
 	p.LogFile = p.Folder + ".log"
@@ -260,12 +260,6 @@ func (p *Process) Cut(cut bool) {
 		}
 	}
 	p.link.Cut(cut)
-}
-
-// CutFrom is like Cut, but affects only the connections between two running processes.
-func (p *Process) CutFrom(other *Process, cut bool) {
-	p.link.cut(other.PID(), cut)
-	other.link.cut(p.PID(), cut)
 }
 
 // Get sends a GET request to the node's API. It returns the body and whether the status was 200.

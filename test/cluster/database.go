@@ -52,7 +52,7 @@ func NewDatabase(t *testing.T) *Database {
 		filepath.Join(bin, "postgres"), "-D", data, "-k", dir, "-c", "listen_addresses=127.0.0.1",
 		"-c", fmt.Sprint("port=", port),
 	}
-	d.Proxy = NewProxy(t, fmt.Sprint("127.0.0.1:", port))
+	d.Proxy = newProxy(t, fmt.Sprint("127.0.0.1:", port))
 	d.Start()
 	t.Cleanup(func() {
 		d.Stop(syscall.SIGINT)

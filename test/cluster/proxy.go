@@ -23,8 +23,8 @@ type Proxy struct {
 	stalled map[int]struct{} // PIDs whose connections are stalled; 0 stands for all processes
 }
 
-// NewProxy returns a proxy that runs until the test ends.
-func NewProxy(t testing.TB, target string) *Proxy {
+// newProxy returns a proxy that runs until the test ends.
+func newProxy(t testing.TB, target string) *Proxy {
 	t.Helper()
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {

@@ -33,7 +33,7 @@ type Feed struct {
 	Minimum   int    // sources that must return a price; if 0, only the rule applies
 	Tolerance uint64 // ppm; see GP_MEDIANTOLERANCE
 	Bounds    price.Bounds
-	Threshold uint64 // ppm; if 0, GP_DEVIATIONTHRESHOLD applies
+	threshold uint64 // ppm; if 0, GP_DEVIATIONTHRESHOLD applies
 }
 
 // MinTolerant is how many prices a tolerance needs. With fewer, the median could be that of a single wrong source.
@@ -83,9 +83,9 @@ func (r Ref) Market(pair price.Pair) price.Pair {
 	return price.Pair(pair.Base() + "-" + r.Via)
 }
 
-// Allows reports whether an exchange is queried for a market, given its usual quote currencies, of which none means
+// allows reports whether an exchange is queried for a market, given its usual quote currencies, of which none means
 // any. Another currency must be named.
-func (r Ref) Allows(market price.Pair, usual []string) bool {
+func (r Ref) allows(market price.Pair, usual []string) bool {
 	return len(usual) == 0 || slices.Contains(usual, market.Quote()) || r.Named == market.Quote()
 }
 
@@ -239,15 +239,15 @@ func (f *File) Source(name string) *Source {
 // MaxAge returns the max_age of a built-in exchange.
 func (f *File) MaxAge(exchange string) time.Duration {
 	if f == nil {
-		return DefaultMaxAge
+		return defaultMaxAge
 	}
-	return cmp.Or(f.maxAges[exchange], DefaultMaxAge)
+	return cmp.Or(f.maxAges[exchange], defaultMaxAge)
 }
 
 // Thresholds returns the deviation thresholds that the file sets, in ppm, or nil if there are none.
 func (f *File) Thresholds() (thresholds map[price.Pair]uint64) {
 	for _, pair := range f.Pairs() {
-		if ppm := f.entries[pair].Threshold; ppm > 0 {
+		if ppm := f.entries[pair].threshold; ppm > 0 {
 			if thresholds == nil {
 				thresholds = map[price.Pair]uint64{}
 			}

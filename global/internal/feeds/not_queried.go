@@ -29,7 +29,7 @@ func (f *File) WhyNotQueried(ref Ref, pair price.Pair, usual []string) error {
 		return &notQueriedError{reason: fmt.Sprintf("not queried: it would price %s in itself", ref.Via)}
 	case custom != nil && custom.Pair != "" && custom.Pair != market:
 		return &notQueriedError{reason: fmt.Sprintf("not queried: it returns only %s", custom.Pair)}
-	case !ref.Allows(market, usual):
+	case !ref.allows(market, usual):
 		return &notQueriedError{
 			reason: fmt.Sprintf("not queried for %s markets", market.Quote()),
 			remedy: fmt.Sprintf("In the pair's GP_FEEDS entry, write %s.", waysToQuery(ref.Name, market, usual)),

@@ -117,7 +117,7 @@ func (p *parser) addEntry(v value) {
 		Rule:      scalar(d, keys["rule"], ParseRule),
 		Tolerance: scalar(d, keys["tolerance"], p.parseTolerance),
 		Bounds:    p.parseBounds(keys),
-		Threshold: scalar(d, keys["threshold"], p.parseThreshold),
+		threshold: scalar(d, keys["threshold"], p.parseThreshold),
 	}
 	if feed.Tolerance > 0 {
 		if feed.Rule == First {
@@ -229,7 +229,7 @@ func (p *parser) checkMarket(ref Ref, pair price.Pair) error {
 		return nil
 	case ref.Via == pair.Base():
 		return fmt.Errorf("%s would price %s in itself: remove :%s", ref, ref.Via, ref.Via)
-	case !ref.Allows(ref.Market(pair), quotes):
+	case !ref.allows(ref.Market(pair), quotes):
 		return fmt.Errorf("%s isn't queried for %s markets: write %s", ref.Name, quote, waysToQuery(ref.Name, pair, quotes))
 	case custom == nil || custom.Pair == "" || custom.Pair == ref.Market(pair):
 		return nil

@@ -119,8 +119,8 @@ func (p *parser) addExchange(v value, name string) {
 }
 
 const (
-	// DefaultMaxAge is the max_age of a source that is queried in every round.
-	DefaultMaxAge = 2 * time.Minute
+	// defaultMaxAge is the max_age of a source that is queried in every round.
+	defaultMaxAge = 2 * time.Minute
 	// defaultMaxHalt covers Easter, when European markets close from Thursday evening to Tuesday morning.
 	defaultMaxHalt = 5 * 24 * time.Hour
 )
@@ -129,7 +129,7 @@ func (p *parser) parseDurations(keys map[string]value, s *Source) {
 	d := &p.document
 	s.Refresh = scalar(d, keys["refresh"], parseDuration)
 	// A metered API may update as rarely as it is queried, so a price can be a period old when it arrives.
-	s.MaxAge = cmp.Or(scalar(d, keys["max_age"], parseDuration), 2*s.Refresh+DefaultMaxAge)
+	s.MaxAge = cmp.Or(scalar(d, keys["max_age"], parseDuration), 2*s.Refresh+defaultMaxAge)
 	s.MaxHalt = cmp.Or(scalar(d, keys["max_halt"], parseDuration), defaultMaxHalt)
 	if s.MaxAge < s.Refresh {
 		p.failf(keys["max_age"], "a price would expire before the next refresh: want at least %s", keys["refresh"].node.Value)

@@ -39,7 +39,7 @@ type Round consensus.Round
 // String returns the form used in text logs.
 func (r Round) String() string { return input.FormatClock(consensus.Round(r).Start()) }
 
-// MarshalJSON omits the trailing Z, because log parsers depend on the format of release 64e38eb.
+// MarshalJSON returns the form used in JSON logs, which programs parse. It has no trailing Z.
 func (r Round) MarshalJSON() ([]byte, error) {
 	return json.Marshal(consensus.Round(r).Start().Format(time.TimeOnly))
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Programs parse the JSON log, so it keeps the first release's format. The text log is for people.
+// Programs parse the JSON log, so its format is fixed. The text log is for people.
 func TestLoggedRoundHasTimeZoneOnlyInTextLog(t *testing.T) {
 	t.Parallel()
 	const round = Round(1798047600)

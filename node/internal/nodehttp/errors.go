@@ -72,9 +72,6 @@ func (c Client) statusError(response *http.Response, body Response) error {
 		_ = json.Unmarshal(body.Fields["detail"], &detail)
 	}
 	halted := string(body.Fields["halted"]) == "true"
-	if body.Fields["halted"] == nil { // older nodes report a halt only in the text
-		halted = strings.Contains(detail, " is halted")
-	}
 	media, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
 	return &StatusError{
 		Status:    response.StatusCode,

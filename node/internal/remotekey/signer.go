@@ -25,8 +25,8 @@ const (
 	maxCalls = 8
 )
 
-// Signer implements signing.Remote.
-type Signer struct {
+// remoteSigner implements signing.Remote.
+type remoteSigner struct {
 	backend kms.Backend
 	public  crypto.PubKey
 	address signing.Address
@@ -88,7 +88,7 @@ func Examine(ctx context.Context, location string, round time.Duration) (signing
 
 // New is like Open, but uses the given backend.
 func New(ctx context.Context, location string, backend kms.Backend, timeout time.Duration) (signing.Key, error) {
-	s := &Signer{
+	s := &remoteSigner{
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "gossip_price_signer_seconds",
 			Help:    "Time that the KMS or HSM took for a signature, by result.",
@@ -124,7 +124,7 @@ func TestDigest() signing.Digest {
 
 // StateOf returns the state of a key's signer.
 func StateOf(key signing.Key) State {
-	s, ok := key.Remote().(*Signer)
+	s, ok := key.Remote().(*remoteSigner)
 	if !ok {
 		return State{}
 	}
@@ -135,21 +135,21 @@ func StateOf(key signing.Key) State {
 
 // Register registers the metrics of a key's signer, if it has one.
 func Register(key signing.Key, r prometheus.Registerer) {
-	if s, ok := key.Remote().(*Signer); ok {
+	if s, ok := key.Remote().(*remoteSigner); ok {
 		s.latency.WithLabelValues("failed") // so that rate() doesn't miss the first failure
 		r.MustRegister(s.latency)
 	}
 }
 
 // PublicKey implements signing.Remote.
-func (s *Signer) PublicKey() []byte {
+func (s *remoteSigner) PublicKey() []byte {
 	compressed, _ := s.public.Raw() // never fails
 	return compressed
 }
 
 // Sign implements signing.Remote. For half of the timeout after a failure, it repeats the error immediately,
 // so that callers get on with their other work.
-func (s *Signer) Sign(d signing.Digest) (signing.Signature, error) {
+func (s *remoteSigner) Sign(d signing.Digest) (signing.Signature, error) {
 	s.mu.Lock()
 	err, failedAt := s.state.Err, s.failedAt
 	s.mu.Unlock()
@@ -164,7 +164,7 @@ func (s *Signer) Sign(d signing.Digest) (signing.Signature, error) {
 	return signature, err
 }
 
-func (s *Signer) sign(ctx context.Context, d signing.Digest) (signing.Signature, error) {
+func (s *remoteSigner) sign(ctx context.Context, d signing.Digest) (signing.Signature, error) {
 	encoded, err := s.call(ctx, func(ctx context.Context) ([]byte, error) { return s.backend.Sign(ctx, d) })
 	if err != nil {
 		return signing.Signature{}, err
@@ -173,7 +173,7 @@ func (s *Signer) sign(ctx context.Context, d signing.Digest) (signing.Signature,
 }
 
 // call returns when ctx ends, even if the backend doesn't, as happens while it waits for credentials.
-func (s *Signer) call(ctx context.Context, request func(context.Context) ([]byte, error)) ([]byte, error) {
+func (s *remoteSigner) call(ctx context.Context, request func(context.Context) ([]byte, error)) ([]byte, error) {
 	select {
 	case s.calls <- struct{}{}:
 	case <-ctx.Done():
@@ -201,7 +201,7 @@ func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, c
 	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("the signer did not respond within %s", timeout))
 }
 
-func (s *Signer) record(took time.Duration, err error) {
+func (s *remoteSigner) record(took time.Duration, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.state.Err = err

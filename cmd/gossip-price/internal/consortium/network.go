@@ -108,7 +108,7 @@ func readDir(dir string, quorum int) (*Network, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The feeds file counts only if a setting says so. Releases that can't install it reject that setting.
+	// The feeds file counts only if a setting says so.
 	if n.config.SharedFeeds {
 		n.feedsText, err = read(feedsFile)
 		return n, err

@@ -25,7 +25,7 @@ import (
 //
 // Follow these rules:
 //
-//   - Only add things, and set oldest to 0. Operators may roll back to release 64e38eb, which ignores versions.
+//   - Only add things, and set oldest to 0. Operators may roll back to the last release.
 //   - A migration runs once. Rows that an older program writes afterward get the column's default.
 //   - If a query depends on the migration, set minVersion to its number in Journal or Prices below.
 //

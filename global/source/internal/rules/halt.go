@@ -29,7 +29,7 @@ func (pr *Pricer) isClosed(results []Result, ppm uint64) bool {
 	for i, r := range results {
 		looksClosed := IsHalted(r) || errors.Is(r.Err, ErrStale)
 		if !looksClosed && !isAbsent(r) {
-			fixed[i] = Priced(one)
+			fixed[i] = withPrice(one)
 		}
 	}
 	_, err := combine(pr.Rule, fixed, pr.Minimum, ppm)

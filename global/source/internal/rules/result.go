@@ -18,8 +18,8 @@ type Result struct {
 	WasUnlisted bool
 }
 
-// Priced returns a result with a price.
-func Priced(p price.Price) Result {
+// withPrice returns a result with a price.
+func withPrice(p price.Price) Result {
 	return Result{SourcePrice: price.SourcePrice{Price: p}}
 }
 

@@ -23,7 +23,7 @@ func (e wideBookError) Error() string {
 // FromBook returns mid as the price, or a wide book with an error. bid must not be above ask.
 func FromBook(bid, ask, mid price.Price) Result {
 	if ask.Within(bid, maxSpread) {
-		return Priced(mid)
+		return withPrice(mid)
 	}
 	result := Failed(wideBookError{bid, ask})
 	result.wide = book{bid, ask}

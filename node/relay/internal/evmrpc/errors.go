@@ -23,13 +23,13 @@ func (e TemporaryError) Unwrap() error { return e.Cause }
 func (TemporaryError) Temporary() bool { return true }
 
 // ProviderError marks an error as coming from one of several Providers, rather than from the relay's own limits or key.
-type ProviderError struct{ Cause error }
+type ProviderError struct{ cause error }
 
 // Error implements error.
-func (e ProviderError) Error() string { return e.Cause.Error() }
+func (e ProviderError) Error() string { return e.cause.Error() }
 
 // Unwrap returns the cause.
-func (e ProviderError) Unwrap() error { return e.Cause }
+func (e ProviderError) Unwrap() error { return e.cause }
 
 // codeLimitExceeded is the JSON-RPC error code for a rate limit in EIP-1474.
 const codeLimitExceeded = -32005

@@ -79,10 +79,10 @@ func (p *Providers) CallContext(ctx context.Context, result any, method string, 
 			return nil
 		}
 		if ctx.Err() != nil || !isOutage(err) {
-			return ProviderError{Cause: err}
+			return ProviderError{cause: err}
 		}
 		if hasSpare := p.MarkFailed(chosen, err); !hasSpare || attempt == len(p.all) {
-			return ProviderError{Cause: err}
+			return ProviderError{cause: err}
 		}
 	}
 }

@@ -96,7 +96,7 @@ func (l *Ledger) read() (*big.Int, error) {
 }
 
 func (l *Ledger) write(total *big.Int, nonce uint64, reserved *big.Int) error {
-	line := fmt.Appendln(nil, l.day, 0, total, 0, nonce, reserved) // earlier releases need the zeros
+	line := fmt.Appendln(nil, l.day, 0, total, 0, nonce, reserved) // the zeros are part of the stored format
 	return global.ReplaceFile(l.path(), ".new", line, 0o666)
 }
 
