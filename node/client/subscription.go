@@ -139,8 +139,7 @@ func (s *subscription) connect(ctx context.Context) (*http.Response, error) {
 	}
 	if len(list) <= maxListLength {
 		response, err := node.openStream(ctx, "?pairs="+list)
-		isOlderNode := HTTPStatus(err) == http.StatusBadRequest || HTTPStatus(err) == http.StatusRequestURITooLong
-		if !isOlderNode {
+		if HTTPStatus(err) != http.StatusRequestURITooLong { // a proxy may have a lower limit
 			return response, err
 		}
 	}

@@ -110,8 +110,8 @@ export class Subscription {
     try {
       if (list.length <= MAX_LIST_LENGTH) return yield* this.#get(`?pairs=${list}`)
     } catch (error) {
-      const isOlderNode = error instanceof GossipPriceError && [400, 414].includes(error.status)
-      if (!isOlderNode) throw error
+      const isTooLong = error instanceof GossipPriceError && error.status === 414 // a proxy may have a lower limit
+      if (!isTooLong) throw error
     }
     yield* this.#get('')
   }

@@ -13,8 +13,6 @@ export interface VerifierOptions {
   quorum?: number
   /** How far a price may be ahead of this machine's clock. Default: 5,000. */
   clockSkewMs?: number
-  /** @deprecated This has no effect, because `JSON.stringify` can write every price and report. */
-  serializable?: boolean
 }
 
 export interface AgeOptions {

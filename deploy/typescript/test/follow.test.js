@@ -30,7 +30,6 @@ async function follow(t, pairs, routes) {
 
 for (const [name, want] of [
   ['several pairs on a filtered connection', [LIST]],
-  ["several pairs on an older node's whole stream", [LIST, '/v1/stream']],
   ['several pairs on the whole stream if the URL is too long', [LIST, '/v1/stream']],
 ]) {
   test(`one connection serves ${name}, even if a pair is listed twice`, limit, async (t) => {
