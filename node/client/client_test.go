@@ -249,11 +249,23 @@ func TestVerifyExplainsThatAResponseIsNotARow(t *testing.T) {
 	}
 }
 
+func TestAtAsksForAnUpgradeIfFinalIsMissing(t *testing.T) {
+	t.Parallel()
+	atTime(t, shared.Now, func(t *testing.T) {
+		node := startMock(t, routes{latestETH + "&at=2027-01-15T08:00:10Z": {latest(shared.Rounds[0])}})
+		_, _, err := node.client(t).At(t.Context(), "ETH-USD", time.Now())
+		if codeOf(err) != "malformed" || !message.Mentions(err.Error(), "upgrade the node") {
+			t.Errorf("got %v, want ErrMalformed with the advice to upgrade the node", err)
+		}
+	})
+}
+
 func TestSettlingEndsIfTheFinalPriceIsTooOld(t *testing.T) {
 	t.Parallel()
 	atTime(t, shared.Now, func(t *testing.T) {
+		notFinal := response{Body: `{"final":false,"proof":` + string(shared.StaleRow) + `}`}
 		final := response{Body: `{"final":true,"proof":` + string(shared.StaleRow) + `}`}
-		node := startMock(t, routes{latestETH + "&at=2027-01-15T08:00:10Z": {latest(shared.StaleRow), latest(shared.StaleRow), final}})
+		node := startMock(t, routes{latestETH + "&at=2027-01-15T08:00:10Z": {notFinal, notFinal, final}})
 		start := time.Now()
 		if p, err := settle(t.Context(), node.client(t), start); codeOf(err) != "stale" || time.Since(start) != 4*time.Second {
 			t.Errorf("got %v, %v after %s, want ErrStale once the third response is final", p, err, time.Since(start))
