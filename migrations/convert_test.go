@@ -134,12 +134,19 @@ func attachments() []attachment {
 // pg_dump independently confirms that the rest survives, and that a failed conversion changes nothing.
 func TestConversionPreservesOrNamesEveryAttachment(t *testing.T) {
 	t.Parallel()
-	for name, o := range map[string]migrations.Options{"partition": {Partition: true}, "decimals": {Decimals: "18"}} {
+	for name, o := range map[string]migrations.Options{
+		"partition": {Partition: true}, "decimals": {Decimals: "signed"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			admin, node := postgrestest.Start(t).NodeDatabase(t)
 			o.DatabaseURL = admin
-			remaining := attachEverything(t, admin, ordinaryOwner(t, admin, node))
+			owner := ordinaryOwner(t, admin, node)
+			apply(t, owner)
+			if o.Decimals != "" {
+				do(t, owner, fixDecimals)
+			}
+			remaining := attachEverything(t, admin, owner)
 			for {
 				before := dumpedLines(t, admin)
 				_, err := migrations.Run(t.Context(), o)
@@ -197,13 +204,13 @@ func TestDecimalsLeavePartitionsAlone(t *testing.T) {
 	t.Parallel()
 	owner := postgrestest.Start(t).Database(t)
 	partitionByMonth(t, owner, "")
-	do(t, owner, "CREATE INDEX ON prices (price); ALTER TABLE "+monthName(0)+" RENAME TO recent; "+
+	do(t, owner, fixDecimals+"; CREATE INDEX ON prices (price); ALTER TABLE "+monthName(0)+" RENAME TO recent; "+
 		"GRANT SELECT, DELETE ON ALL TABLES IN SCHEMA public TO pg_monitor")
-	setDecimals(t, owner, "18")
+	convertDecimals(t, owner)
 	if queryValue(t, owner, "SELECT has_table_privilege('pg_monitor', 'recent', 'DELETE')") != "t" {
 		t.Error("a privilege that the parent table also grants was revoked")
 	}
-	do(t, owner, "ALTER INDEX recent_price_idx RENAME TO mine; ALTER TABLE recent CLUSTER ON mine")
+	do(t, owner, fixDecimals+"; ALTER INDEX recent_price_idx RENAME TO mine; ALTER TABLE recent CLUSTER ON mine")
 	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Decimals: "signed"})
 	if want := "CLUSTER ON = true on index mine"; !strings.HasSuffix(fmt.Sprint(err), ":\n  "+want) {
 		t.Errorf("got %v, want an error that names only %s", err, want)
@@ -248,10 +255,9 @@ func TestConversionOutlastsRoleTimeouts(t *testing.T) {
 	}
 }
 
-// attachEverything creates the table as owner, and returns the attachments that the server supports.
+// attachEverything adds the attachments that the server supports to the table of owner, and returns them.
 func attachEverything(t *testing.T, admin, owner string) []attachment {
 	t.Helper()
-	apply(t, owner)
 	insertPrice(t, owner)
 	directory := queryValue(t, admin, "SHOW unix_socket_directories") + "/" + rand.Text()
 	do(t, admin, "COPY (SELECT WHERE false) TO PROGRAM 'mkdir "+directory+"'")
@@ -303,7 +309,7 @@ func TestPlanTakesNoBlockingLock(t *testing.T) {
 		want        string
 	}{
 		"partition":  {options: migrations.Options{Partition: true}, want: "PARTITION BY"},
-		"decimals":   {options: migrations.Options{Decimals: "18"}, want: "numeric(38,18)"},
+		"decimals":   {setup: fixDecimals, options: migrations.Options{Decimals: "signed"}, want: "trim_scale"},
 		"repair":     {true, stray, migrations.Options{Partition: true}, "DETACH PARTITION"},
 		"index":      {setup: "DROP INDEX prices_pair", want: "CREATE INDEX"},
 		"constraint": {setup: "ALTER TABLE prices DROP CONSTRAINT prices_length", want: "ADD CONSTRAINT"},

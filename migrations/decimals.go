@@ -9,20 +9,32 @@ import (
 	"ariga.io/atlas/sql/postgres"
 	"ariga.io/atlas/sql/schema"
 
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 )
 
-// The price columns have one of two types. Both represent the same values, and every node version can write
-// to either.
+// The price columns have one of two types. Both represent the same values, and nodes can write to either.
 const (
-	signedDecimals = "signed" // numeric with digitsCheck: 3192.43, exactly as signed
-	allDecimals    = "18"     // numeric(38,18), as created by release 64e38eb: 3192.430000000000000000
+	signedDecimals = "signed"         // numeric with digitsCheck: 3192.43, exactly as signed
+	fixedType      = "numeric(38,18)" // 18 fixed decimals: 3192.430000000000000000
 
-	fixedType   = "numeric(38,18)"
 	digitsCheck = "prices_digits"
 )
 
 var priceColumns = []string{"price", "lowest", "highest"}
+
+// checkDecimals validates Options.Decimals.
+func checkDecimals(decimals string) error {
+	switch decimals {
+	case "", signedDecimals:
+		return nil
+	case "18":
+		return fmt.Errorf("%w: --decimals 18 is no longer supported; omit the flag, or use --decimals signed "+
+			"(see \"Drop `migrate --decimals 18`\" in CHANGELOG.md)", global.ErrUsage)
+	default:
+		return fmt.Errorf("%w: invalid decimals %q: must be %s", global.ErrUsage, decimals, signedDecimals)
+	}
+}
 
 // keepDecimals preserves price columns of fixedType. Converting them rewrites the whole table, so the owner
 // chooses when that happens.
@@ -56,53 +68,40 @@ func (m *migration) keepDecimals(current, wanted *schema.Table) {
 	}
 }
 
-// setDecimals converts the price columns to the given format, unless they already use it. digits is the
+// useSignedDecimals converts the price columns to signedDecimals, unless they already use that format. digits is the
 // expression of the digitsCheck constraint.
-func (m *migration) setDecimals(ctx context.Context, decimals, digits string) error {
-	if decimals == "" {
-		return nil
-	}
-	done, err := m.usesDecimals(ctx, decimals)
+func (m *migration) useSignedDecimals(ctx context.Context, digits string) error {
+	done, err := m.hasSignedDecimals(ctx)
 	if err != nil || done {
 		return err
 	}
+	if digits == "" {
+		return fmt.Errorf("schema.hcl has no check constraint %s", digitsCheck)
+	}
 	var changes []string
 	for _, column := range priceColumns {
-		change := "ALTER COLUMN " + column + " TYPE " + fixedType
-		if decimals == signedDecimals {
-			change = "ALTER COLUMN " + column + " TYPE numeric USING trim_scale(" + column + ")"
-		}
-		changes = append(changes, change)
+		changes = append(changes, "ALTER COLUMN "+column+" TYPE numeric USING trim_scale("+column+")")
 	}
 	checked, err := m.hasDigitsCheck(ctx)
 	if err != nil {
 		return err
 	}
-	// An existing constraint is always dropped and, if needed, recreated. On a column of fixedType, Postgres
+	// An existing constraint is always dropped and recreated. On a column of fixedType, Postgres
 	// optimizes away the casts in the expression, and what remains would accept 1e30.
 	if checked {
 		changes = append(changes, "DROP CONSTRAINT "+digitsCheck)
 	}
-	if decimals == signedDecimals {
-		if digits == "" {
-			return fmt.Errorf("schema.hcl has no check constraint %s", digitsCheck)
-		}
-		changes = append(changes, "ADD CONSTRAINT "+digitsCheck+" CHECK ("+digits+")")
-	}
+	changes = append(changes, "ADD CONSTRAINT "+digitsCheck+" CHECK ("+digits+")")
 	return m.alterColumns(ctx, priceColumns, "ALTER TABLE prices "+strings.Join(changes, ", "))
 }
 
-// usesDecimals reports whether the table already stores prices in the given format.
-func (m *migration) usesDecimals(ctx context.Context, decimals string) (bool, error) {
+// hasSignedDecimals reports whether the table already stores every price as it was signed.
+func (m *migration) hasSignedDecimals(ctx context.Context) (bool, error) {
 	const fixed = `SELECT attname FROM pg_attribute WHERE attrelid = 'prices'::regclass
 		AND attname = ANY(string_to_array($1, ' ')) AND format_type(atttypid, atttypmod) = $2`
 	columns, err := sqlrows.Strings(ctx, m.tx, fixed, strings.Join(priceColumns, " "), fixedType)
 	if err != nil {
 		return false, fmt.Errorf("read types of the price columns: %w", err)
-	}
-	if decimals == allDecimals {
-		checked, err := m.hasDigitsCheck(ctx)
-		return len(columns) == len(priceColumns) && !checked, err
 	}
 	if len(columns) > 0 {
 		return false, nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,15 +24,15 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// These cases switch the price columns between 18 decimals and the decimals that were signed, in both directions.
+// These cases convert the price columns from 18 fixed decimals to the decimals that were signed.
 func TestDecimalsConversionPreservesDataAndObjects(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	for name, test := range map[string]func(*testing.T, string){
-		"released table is kept":     decimalsReleasedTableKept,
-		"round trip":                 decimalsRoundTrip,
+		"fixed decimals are kept":    decimalsFixedKept,
+		"same as a new table":        decimalsSameAsNew,
 		"manually altered column":    decimalsAlteredManually,
-		"SQL from the first release": decimalsFirstReleaseSQL,
+		"ineffective digits check":   decimalsIneffectiveCheck,
 		"copied rows":                decimalsCopied,
 		"rows still verify":          decimalsRowsStillVerify,
 		"digit limits":               decimalsDigitLimits,
@@ -53,22 +54,38 @@ func TestDecimalsConversionPreservesDataAndObjects(t *testing.T) {
 	}
 }
 
-// createReleased creates the tables as the first release did.
-func createReleased(t *testing.T, address string) {
+// createFixed creates tables with 18 fixed decimals, and without comments, vacuum settings or the index for candles.
+func createFixed(t *testing.T, address string) {
 	t.Helper()
-	statements, err := os.ReadFile("testdata/released.sql")
+	statements, err := os.ReadFile("testdata/fixed_decimals.sql")
 	if err != nil {
 		t.Fatal(err)
 	}
 	do(t, address, string(statements))
 }
 
-// setDecimals converts the price columns. It checks that the plan matches what runs and changes nothing itself, and
+const (
+	fixedColumns = "ALTER price TYPE numeric(38,18), ALTER lowest TYPE numeric(38,18), " +
+		"ALTER highest TYPE numeric(38,18)"
+	// fixDecimals gives an existing table 18 fixed decimals.
+	fixDecimals = "ALTER TABLE prices DROP CONSTRAINT IF EXISTS prices_digits, " + fixedColumns
+)
+
+// wantOnlyDecimalsChanged compares the descriptions of a schema before and after a conversion.
+func wantOnlyDecimalsChanged(t *testing.T, before, after string) {
+	t.Helper()
+	want := strings.ReplaceAll(before, "numeric(38,18)", "numeric")
+	if got := regexp.MustCompile(`prices_digitsCHECK.*\n`).ReplaceAllString(after, ""); got != want {
+		t.Errorf("apart from prices_digits, the schema is\n%s\nwant\n%s", got, want)
+	}
+}
+
+// convertDecimals runs --decimals signed. It checks that the plan matches what runs and changes nothing itself, and
 // that another run does nothing.
-func setDecimals(t *testing.T, address, decimals string) []string {
+func convertDecimals(t *testing.T, address string) []string {
 	t.Helper()
 	before := describeSchema(t, address)
-	o := migrations.Options{DatabaseURL: address, Decimals: decimals, PlanOnly: true}
+	o := migrations.Options{DatabaseURL: address, Decimals: "signed", PlanOnly: true}
 	plan, err := migrations.Run(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -122,8 +139,8 @@ func insertPrice(t *testing.T, address string) {
 	do(t, address, strings.NewReplacer("'A-B', 1,", "'A-B', "+number+",", "1, 1, 4", number+", "+number+", 4").Replace(newRow("'1'")))
 }
 
-func decimalsReleasedTableKept(t *testing.T, address string) {
-	createReleased(t, address)
+func decimalsFixedKept(t *testing.T, address string) {
+	createFixed(t, address)
 	before := describeSchema(t, address)
 	if statements := withoutComments(apply(t, address)); len(statements) != 2 {
 		t.Errorf("ran %q, want only the vacuum settings and the index for candles", statements)
@@ -139,31 +156,21 @@ func decimalsReleasedTableKept(t *testing.T, address string) {
 	}
 }
 
-func decimalsRoundTrip(t *testing.T, address string) {
-	createReleased(t, address)
+func decimalsSameAsNew(t *testing.T, address string) {
+	createFixed(t, address)
 	apply(t, address)
 	insertPrice(t, address)
-	before := describeSchema(t, address)
 	const long = "3192.430000000000000000"
 	if got := prices(t, address); got != long+" "+long+" "+long {
 		t.Errorf("prices before converting = %s, want %s three times", got, long)
 	}
-	if statements := setDecimals(t, address, "signed"); len(statements) != 1 {
+	if statements := convertDecimals(t, address); len(statements) != 1 {
 		t.Errorf("ran %q, want 1 statement", statements)
 	}
 	if got := prices(t, address); got != "3192.43 3192.43 3192.43" {
 		t.Errorf("prices with signed decimals = %s, want 3192.43 three times", got)
 	}
 	fresh := describeSchema(t, address)
-	if statements := setDecimals(t, address, "18"); len(statements) != 1 {
-		t.Errorf("ran %q, want 1 statement", statements)
-	}
-	if got := prices(t, address); got != long+" "+long+" "+long {
-		t.Errorf("prices with 18 decimals = %s, want %s three times", got, long)
-	}
-	if after := describeSchema(t, address); after != before {
-		t.Errorf("the round trip changed the schema from\n%s\nto\n%s", before, after)
-	}
 	do(t, address, "DROP TABLE prices, price_store")
 	apply(t, address)
 	if got := describeSchema(t, address); got != fresh {
@@ -172,58 +179,56 @@ func decimalsRoundTrip(t *testing.T, address string) {
 }
 
 // decimalsAlteredManually covers an owner who changed one column's type without migrate. The table gets the digits
-// check, and can be converted either way.
+// check, and can be converted.
 func decimalsAlteredManually(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	apply(t, address)
 	insertPrice(t, address)
 	do(t, address, "ALTER TABLE prices ALTER price TYPE numeric")
 	if statements := apply(t, address); len(statements) != 1 || !strings.Contains(statements[0], "prices_digits") {
 		t.Errorf("ran %q, want 1 statement that adds prices_digits", statements)
 	}
-	setDecimals(t, address, "signed")
+	convertDecimals(t, address)
 	if got := prices(t, address); got != "3192.43 3192.43 3192.43" {
 		t.Errorf("prices with signed decimals = %s, want 3192.43 three times", got)
 	}
-	setDecimals(t, address, "18")
 }
 
-// decimalsFirstReleaseSQL covers an owner who runs the SQL that the first release's migrate prints for a new table.
-// Postgres then rewrites the digits check into one that checks nothing.
-func decimalsFirstReleaseSQL(t *testing.T, address string) {
+// decimalsIneffectiveCheck covers a table with 18 fixed decimals whose digits check checks nothing. Postgres rewrites
+// the check that way if the owner changes the column types with SQL.
+func decimalsIneffectiveCheck(t *testing.T, address string) {
 	apply(t, address)
 	insertPrice(t, address)
-	do(t, address, `ALTER TABLE prices ALTER price TYPE numeric(38,18), ALTER lowest TYPE numeric(38,18),
-		ALTER highest TYPE numeric(38,18)`)
-	setDecimals(t, address, "18")
-	if found := queryValue(t, address, "SELECT count(*) FROM pg_constraint WHERE conname = 'prices_digits'"); found != "0" {
-		t.Errorf("found %s prices_digits constraints, want 0", found)
-	}
-	do(t, address, "ALTER TABLE prices ADD CONSTRAINT prices_digits CHECK (price = price)")
-	setDecimals(t, address, "signed")
-	if _, err := try(t, address, "UPDATE prices SET price = 1e30"); err == nil {
-		t.Error("the table accepted 1e30, want the digits check to reject it")
+	for _, setup := range []string{
+		"ALTER TABLE prices " + fixedColumns,
+		fixDecimals + ", ADD CONSTRAINT prices_digits CHECK (price = price)",
+	} {
+		do(t, address, setup)
+		convertDecimals(t, address)
+		if _, err := try(t, address, "UPDATE prices SET price = 1e30"); err == nil {
+			t.Errorf("%s: the converted table accepted 1e30, want the digits check to reject it", setup)
+		}
 	}
 }
 
-// decimalsCopied covers rows that were copied from an earlier version's table into a new one.
+// decimalsCopied covers rows that were copied from a table with 18 fixed decimals into a new one.
 func decimalsCopied(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	insertPrice(t, address)
 	do(t, address, "ALTER TABLE prices RENAME TO older")
 	do(t, address, "ALTER INDEX prices_pkey RENAME TO a; ALTER INDEX prices_pair RENAME TO b; "+
 		"ALTER INDEX prices_round_time RENAME TO c; ALTER INDEX prices_created_time RENAME TO d")
 	apply(t, address)
 	do(t, address, "INSERT INTO prices SELECT * FROM older")
-	setDecimals(t, address, "signed")
+	convertDecimals(t, address)
 	if got := prices(t, address); got != "3192.43 3192.43 3192.43" {
 		t.Errorf("prices with signed decimals = %s, want 3192.43 three times", got)
 	}
 }
 
-// decimalsRowsStillVerify checks that signed rows with extreme prices read back unchanged after each conversion.
+// decimalsRowsStillVerify checks that signed rows with extreme prices read back unchanged after the conversion.
 func decimalsRowsStillVerify(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	prices, err := store.Open(t.Context(), address)
 	if err != nil {
 		t.Fatal(err)
@@ -261,14 +266,12 @@ func decimalsRowsStillVerify(t *testing.T, address string) {
 	}
 	insert()
 	before := read()
-	for _, decimals := range []string{"signed", "18", "signed"} {
-		setDecimals(t, address, decimals)
-		if after := read(); !reflect.DeepEqual(after, before) {
-			t.Errorf("%s: the rows changed from\n%v\nto\n%v", decimals, before, after)
-		}
-		insert() // as a node that keeps running would
-		before = read()
+	convertDecimals(t, address)
+	if after := read(); !reflect.DeepEqual(after, before) {
+		t.Errorf("the rows changed from\n%v\nto\n%v", before, after)
 	}
+	insert() // as a node that keeps running would
+	read()
 }
 
 // decimalsDigitLimits checks that the columns reject numbers that no node writes.
@@ -289,7 +292,7 @@ func decimalsDigitLimits(t *testing.T, address string) {
 
 // decimalsViews checks that typical views survive, with their owners, privileges and comments.
 func decimalsViews(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	apply(t, address)
 	insertPrice(t, address)
 	suffix := strings.TrimPrefix(queryValue(t, address, "SELECT current_database()"), "gossip_price_test_")
@@ -310,22 +313,19 @@ func decimalsViews(t *testing.T, address string) {
 		GRANT SELECT ON checked TO PUBLIC;
 		REVOKE DELETE ON both_views FROM CURRENT_USER;
 		ALTER DEFAULT PRIVILEGES GRANT INSERT ON TABLES TO "Reader %"`, "%", suffix))
-	before := describeSchema(t, address) + queryValue(t, address, `SELECT relacl::text || pg_get_viewdef(oid) FROM pg_class WHERE relname = 'checked'`)
-	for _, c := range [][2]string{{"signed", "3192.43 2873.187 3192.43"}, {"18", "3192.430000000000000000 2873.1870000000000000000 3192.430000000000000000"}} {
-		setDecimals(t, address, c[0])
-		if got := queryValue(t, address, "SELECT concat_ws(' ', price, \"the price\", highest) FROM both_views"); got != c[1] {
-			t.Errorf("%s: the view shows %s, want %s", c[0], got, c[1])
-		}
+	const checked = "SELECT relacl::text || pg_get_viewdef(oid) FROM pg_class WHERE relname = 'checked'"
+	before := describeSchema(t, address) + queryValue(t, address, checked)
+	convertDecimals(t, address)
+	const shown = `SELECT concat_ws(' ', price, "the price", highest) FROM both_views`
+	if got, want := queryValue(t, address, shown), "3192.43 2873.187 3192.43"; got != want {
+		t.Errorf("the view shows %s, want %s", got, want)
 	}
-	after := describeSchema(t, address) + queryValue(t, address, `SELECT relacl::text || pg_get_viewdef(oid) FROM pg_class WHERE relname = 'checked'`)
-	if after != before {
-		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
-	}
+	wantOnlyDecimalsChanged(t, before, describeSchema(t, address)+queryValue(t, address, checked))
 }
 
 // decimalsUserObjects covers the objects that Postgres carries over by itself.
 func decimalsUserObjects(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	apply(t, address)
 	insertPrice(t, address)
 	do(t, address, `
@@ -337,20 +337,17 @@ func decimalsUserObjects(t *testing.T, address string) {
 		CREATE TRIGGER watch BEFORE INSERT OR UPDATE ON prices FOR EACH ROW EXECUTE FUNCTION nothing();
 		ALTER TABLE prices DISABLE TRIGGER watch`)
 	before := describeSchema(t, address)
-	setDecimals(t, address, "signed")
+	convertDecimals(t, address)
 	if _, err := try(t, address, "UPDATE prices SET price = 2000000"); err == nil {
 		t.Error("the table accepted 2000000, want the user's check to reject it")
 	}
-	setDecimals(t, address, "18")
-	if after := describeSchema(t, address); after != before {
-		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
-	}
+	wantOnlyDecimalsChanged(t, before, describeSchema(t, address))
 }
 
 // decimalsBlockingDependents covers objects that depend on the column type and can't be carried over. The error names
 // each one, and nothing changes.
 func decimalsBlockingDependents(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	insertPrice(t, address)
 	for _, c := range [][3]string{
 		{"CREATE MATERIALIZED VIEW daily AS SELECT max(price) FROM prices", "materialized view daily", "DROP MATERIALIZED VIEW daily"},
@@ -393,41 +390,36 @@ func decimalsBlockingDependents(t *testing.T, address string) {
 		}
 		do(t, address, c[2])
 	}
-	setDecimals(t, address, "signed")
+	convertDecimals(t, address)
 }
 
 func decimalsPartitions(t *testing.T, address string) {
 	partition(t, address)
 	apply(t, address)
 	insertPrice(t, address)
-	do(t, address, "CREATE VIEW part AS SELECT price FROM prices_2026")
-	for decimals, want := range map[string]string{"18": "3192.430000000000000000", "signed": "3192.43"} {
-		setDecimals(t, address, decimals)
-		if got := queryValue(t, address, "SELECT price FROM part"); got != want {
-			t.Errorf("decimals %s: the view shows %s, want %s", decimals, got, want)
-		}
+	do(t, address, fixDecimals+"; CREATE VIEW part AS SELECT price FROM prices_2026")
+	convertDecimals(t, address)
+	if got := queryValue(t, address, "SELECT price FROM part"); got != "3192.43" {
+		t.Errorf("the view shows %s, want 3192.43", got)
 	}
 }
 
 func decimalsUnderLiveWrites(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	do(t, address, "CREATE VIEW latest AS SELECT * FROM prices")
-	count := underLiveWrites(t, address, func() {
-		setDecimals(t, address, "signed")
-		setDecimals(t, address, "18")
-	})
+	count := underLiveWrites(t, address, func() { convertDecimals(t, address) })
 	if got := queryValue(t, address, "SELECT count(*) FROM latest"); got != fmt.Sprint(count) {
 		t.Errorf("%s rows, want %d", got, count)
 	}
 }
 
 func decimalsConcurrent(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	insertPrice(t, address)
 	do(t, address, "CREATE VIEW latest AS SELECT * FROM prices")
 	var processes sync.WaitGroup
 	for i := range 8 {
-		o := migrations.Options{DatabaseURL: address, Decimals: []string{"signed", "18", "", "signed"}[i%4]}
+		o := migrations.Options{DatabaseURL: address, Decimals: []string{"signed", "signed", "", "signed"}[i%4]}
 		processes.Go(func() {
 			if _, err := migrations.Run(t.Context(), o); err != nil {
 				t.Errorf("concurrent Run = %v, want nil", err)
@@ -435,7 +427,7 @@ func decimalsConcurrent(t *testing.T, address string) {
 		})
 	}
 	processes.Wait()
-	setDecimals(t, address, "signed")
+	convertDecimals(t, address)
 	if got := queryValue(t, address, "SELECT price FROM latest"); got != "3192.43" {
 		t.Errorf("the view shows %s, want 3192.43", got)
 	}
@@ -443,7 +435,7 @@ func decimalsConcurrent(t *testing.T, address string) {
 
 // decimalsEditedView covers an owner who changes a view while the migration waits for its lock.
 func decimalsEditedView(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	insertPrice(t, address)
 	do(t, address, "CREATE VIEW latest AS SELECT price FROM prices")
 	owner, err := pgx.Connect(t.Context(), address)
@@ -475,7 +467,7 @@ func decimalsEditedView(t *testing.T, address string) {
 
 // decimalsInterrupted cancels the migration during the table rewrite, which a check constraint slows down.
 func decimalsInterrupted(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	do(t, address, `CREATE VIEW latest AS SELECT * FROM prices;
 		ALTER TABLE prices ADD CONSTRAINT slow CHECK (price > length(pg_sleep(1)::text) - 1)`)
 	for _, id := range []string{"'1'", "'2'", "'3'", "'4'"} {
@@ -487,13 +479,13 @@ func decimalsInterrupted(t *testing.T, address string) {
 		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
 	}
 	do(t, address, "ALTER TABLE prices DROP CONSTRAINT slow")
-	setDecimals(t, address, "signed")
+	convertDecimals(t, address)
 }
 
 // decimalsNestedReader covers a reader that has locked an outer view and needs the inner one next. The migration must
 // not hold the inner view's lock while it waits, or the two would deadlock.
 func decimalsNestedReader(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	do(t, address, "CREATE VIEW below AS SELECT price FROM prices; CREATE VIEW above AS SELECT * FROM below")
 	reader, err := pgx.Connect(t.Context(), address)
 	if err != nil {
@@ -519,7 +511,7 @@ func decimalsNestedReader(t *testing.T, address string) {
 // decimalsRegrantedPrivilege covers a privilege on a view that its owner didn't grant. If the owner granted it again,
 // it would outlast a REVOKE ... CASCADE from the original grantor.
 func decimalsRegrantedPrivilege(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	do(t, address, `CREATE VIEW latest AS SELECT price FROM prices;
 		GRANT SELECT ON latest TO pg_monitor WITH GRANT OPTION;
 		SET ROLE pg_monitor;

@@ -87,20 +87,23 @@ func wantSettled(t *testing.T, address, schema string) {
 func TestMigrateAcceptsWhatItApplied(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
-	for _, start := range []string{"empty", "released", "large and partitioned", "pooler"} {
+	for _, start := range []string{"empty", "fixed decimals", "large and partitioned", "pooler"} {
 		t.Run(start, func(t *testing.T) {
 			t.Parallel()
 			address := server.Database(t)
 			switch start {
-			case "released":
-				createReleased(t, address)
+			case "fixed decimals":
+				createFixed(t, address)
 			case "large and partitioned":
 				address, _ = largeUnindexedTable(t, server, true)
 			case "pooler":
 				address = server.Bouncer(t).Through(t, address)
 			}
-			for _, o := range []migrations.Options{{}, {Decimals: "18"}, {Partition: true}, {Decimals: "signed"}} {
+			for _, o := range []migrations.Options{{}, {Decimals: "signed"}, {Partition: true}, {Decimals: "signed"}} {
 				o.DatabaseURL = address
+				if o.Decimals != "" || o.Partition {
+					do(t, address, fixDecimals)
+				}
 				if _, warnings := runSchema(t, o, editedSchema()); len(warnings) > 0 {
 					t.Errorf("%+v: warned %q, want no warning", o, warnings)
 				}
@@ -162,7 +165,7 @@ func TestUnrepeatableMigrationIsRolledBack(t *testing.T) {
 func TestCommentIsAddedButNeverReplaced(t *testing.T) {
 	t.Parallel()
 	o := migrations.Options{DatabaseURL: postgrestest.Start(t).Database(t)}
-	createReleased(t, o.DatabaseURL)
+	createFixed(t, o.DatabaseURL)
 	do(t, o.DatabaseURL, "ALTER TABLE prices ADD note text")
 	for _, step := range []struct {
 		byOperator, inSchema, want string

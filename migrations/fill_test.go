@@ -297,7 +297,7 @@ func fillFromVariableNames(t *testing.T, address string) {
 
 // fillInterrupted cancels the migration during the table rewrite.
 func fillInterrupted(t *testing.T, address string) {
-	createReleased(t, address)
+	createFixed(t, address)
 	manyPrices(t, address)
 	before := describeSchema(t, address)
 	column := strings.Replace(spread, "highest - lowest", "highest - lowest + length(pg_sleep(0.001)::text)", 1)
@@ -316,7 +316,7 @@ func TestRenamedColumnKeepsItsFill(t *testing.T) {
 	for name, c := range map[string]struct{ setup, columns string }{
 		"renamed in the file too": {columns: renamed},
 		"the old name is reused":  {columns: strings.Replace(spread, "highest - lowest", "100", 1) + renamed},
-		"an earlier version added a second trigger": {columns: renamed, setup: `
+		"each name has a trigger": {columns: renamed, setup: `
 			CREATE FUNCTION prices_fill_width() RETURNS trigger LANGUAGE plpgsql AS
 				'BEGIN SELECT (highest - lowest) INTO NEW."width" FROM (SELECT NEW.*) AS new_row; RETURN NEW; END';
 			CREATE TRIGGER prices_fill_width BEFORE INSERT ON prices FOR EACH ROW WHEN (NEW.width IS NULL)

@@ -28,7 +28,7 @@ func createGaps(t *testing.T, owner string) {
 	do(t, owner, `UPDATE prices SET "My %d" = 1, low = 2, high = 3`)
 }
 
-// insertRoundAt inserts a row without adding its partition, as an older node does. The row's ID is its round_time.
+// insertRoundAt inserts a row without adding its partition. The row's ID is its round_time.
 func insertRoundAt(t *testing.T, owner, roundTime string) {
 	t.Helper()
 	quoted := "'" + roundTime + "'"

@@ -23,7 +23,7 @@ func TestLargeTableRewriteIsTimed(t *testing.T) { //nolint:paralleltest // it me
 		t.Skip("benchmark only; set TEST_ROWS to run it")
 	}
 	address := postgrestest.Start(t, "-c", "max_wal_size=4GB").Database(t)
-	createReleased(t, address)
+	createFixed(t, address)
 	do(t, address, fmt.Sprintf(`INSERT INTO prices
 		SELECT '0x' || lpad(to_hex(n), 64, '0'), 'n', 'ETH-USD', 3192.43, '0x' || repeat('a', 40),
 			jsonb_build_array(repeat(md5(n::text), 5), repeat(md5('b' || n), 5), repeat(md5('c' || n), 5)), '[]', 3192.4, 3192.5, 4,
@@ -38,8 +38,6 @@ func TestLargeTableRewriteIsTimed(t *testing.T) { //nolint:paralleltest // it me
 		fmt.Fprintf(t.Output(), "| %s, %d rows | %.1f s |\n", what, rows, time.Since(began).Seconds())
 	}
 	measure("fill a new column", func() ([]string, error) { return migrations.RunSchema(t.Context(), o, withColumn(spread)) })
-	for _, decimals := range []string{"signed", "18"} {
-		o.Decimals = decimals
-		measure("--decimals "+decimals, func() ([]string, error) { return migrations.Run(t.Context(), o) })
-	}
+	o.Decimals = "signed"
+	measure("--decimals signed", func() ([]string, error) { return migrations.Run(t.Context(), o) })
 }

@@ -66,8 +66,8 @@ table "prices" {
     null    = false
     comment = "Base and quote asset, such as ETH-USD"
   }
-  # The type has no scale, so a price reads exactly as it was signed: 3192.43. Tables created by release
-  # 64e38eb use numeric(38, 18) for price, lowest and highest until the owner runs `gossip-price migrate
+  # The type has no scale, so a price reads exactly as it was signed: 3192.43. A table with 18 fixed decimals
+  # keeps numeric(38, 18) for price, lowest and highest until the owner runs `gossip-price migrate
   # --decimals signed`.
   column "price" {
     type    = numeric

@@ -10,13 +10,19 @@ import (
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
-// `prices` and `verify` must give the same results whichever --decimals format the table uses.
+// fixDecimals gives a table 18 fixed decimals.
+const fixDecimals = `ALTER TABLE prices DROP CONSTRAINT prices_digits,
+	ALTER price TYPE numeric(38,18), ALTER lowest TYPE numeric(38,18), ALTER highest TYPE numeric(38,18);`
+
+// `prices` and `verify` must give the same results whether or not the table has 18 fixed decimals.
 func TestMigrateDecimalsPreservesPrices(t *testing.T) {
 	t.Parallel()
 	url := postgrestest.Start(t).Database(t)
 	expect(t, 0, "CREATE TABLE", "", "", "migrate", "--database", url)
 	expect(t, 0, "", "up to date", "", "migrate", "--database", url)
-	expect(t, exitUsage, "", "must be signed or 18", "", "migrate", "--database", url, "--decimals", "2")
+	expect(t, exitUsage, "", "must be signed", "", "migrate", "--database", url, "--decimals", "2")
+	const removed = "omit the flag, or use --decimals signed (see \"Drop `migrate --decimals 18`\" in CHANGELOG.md)"
+	expect(t, exitUsage, "", removed, "", "migrate", "--database", url, "--decimals", "18")
 	rows, signer := signedRows(t, "acme", 3)
 	prices, err := store.Open(t.Context(), url)
 	if err != nil {
@@ -38,12 +44,15 @@ func TestMigrateDecimalsPreservesPrices(t *testing.T) {
 		return all.String()
 	}
 	before := read()
-	for _, decimals := range []string{"18", "signed"} {
-		expect(t, 0, "ALTER TABLE prices", "", "", "migrate", "--database", url, "--decimals", decimals, "--plan")
-		expect(t, 0, "ALTER TABLE prices", "", "", "migrate", "--database", url, "--decimals", decimals)
-		expect(t, 0, "", "up to date", "", "migrate", "--database", url, "--decimals", decimals)
-		if after := read(); after != before {
-			t.Errorf("--decimals %s changed the output to:\n%s\nwant:\n%s", decimals, after, before)
-		}
+	copyOut(t, url, fixDecimals+"COPY (SELECT) TO STDOUT")
+	expect(t, 0, "", "up to date", "", "migrate", "--database", url)
+	if after := read(); after != before {
+		t.Errorf("18 fixed decimals changed the output to:\n%s\nwant:\n%s", after, before)
+	}
+	expect(t, 0, "ALTER TABLE prices", "", "", "migrate", "--database", url, "--decimals", "signed", "--plan")
+	expect(t, 0, "ALTER TABLE prices", "", "", "migrate", "--database", url, "--decimals", "signed")
+	expect(t, 0, "", "up to date", "", "migrate", "--database", url, "--decimals", "signed")
+	if after := read(); after != before {
+		t.Errorf("--decimals signed changed the output to:\n%s\nwant:\n%s", after, before)
 	}
 }

@@ -71,7 +71,10 @@ func TestMigrateMentionsBackupsOnlyIfItAffectsDumps(t *testing.T) {
 		wantNote     bool
 	}{
 		{"", "", false},
-		{"CREATE VIEW highs AS SELECT max(price) OVER (PARTITION BY pair) FROM prices;", "--decimals 18", false},
+		{
+			fixDecimals + "CREATE VIEW highs AS SELECT max(price) OVER (PARTITION BY pair) FROM prices;",
+			"--decimals signed", false,
+		},
 		{"", "--partition --plan", true},
 		{"", "--partition", true},
 		{"", "--partition", false},

@@ -42,14 +42,14 @@ and a failure is only a warning. A large table is indexed while inserts
 continue. Where that is impossible, migrate skips the index and prints how to
 add it. If a build is interrupted, run migrate again.
 
-New tables store prices as signed (3192.43). Tables created by release 64e38eb
-store 18 decimals (3192.430000000000000000). --decimals converts between the two
-formats. --partition splits the table into monthly partitions, and from then on
-nodes and mirrors add new ones as needed. On a partitioned table, it adds any
-missing partitions. Both conversions rewrite the table under an exclusive lock;
-nodes keep their prices and store them afterward. If a conversion would lose an
-object or a setting, migrate names it and changes nothing. Don't start pg_dump
-during a conversion, or the dump will contain an empty table.
+New tables store prices as signed (3192.43). --decimals signed converts a table
+with 18 fixed decimals (3192.430000000000000000) to that format. --partition
+splits the table into monthly partitions, and from then on nodes and mirrors add
+new ones as needed. On a partitioned table, it adds any missing partitions. Both
+conversions rewrite the table under an exclusive lock; nodes keep their prices
+and store them afterward. If a conversion would lose an object or a setting,
+migrate names it and changes nothing. Don't start pg_dump during a conversion,
+or the dump will contain an empty table.
 
 Finally, migrate warns about other roles that could alter prices, row-level
 security that hides rows, and months without a partition.`,
@@ -65,7 +65,7 @@ security that hides rows, and months without a partition.`,
 		Args: cobra.NoArgs,
 	}
 	c.Flags().String("database", "", "database `URL` with the owner's credentials (default: GP_DATABASEURL)")
-	decimals := c.Flags().String("decimals", "", "convert stored prices to `FORMAT`: signed or 18")
+	decimals := c.Flags().String("decimals", "", "convert stored prices to `FORMAT`, which must be signed")
 	partition := c.Flags().Bool("partition", false, "partition the prices table by month, or add missing partitions")
 	plan := c.Flags().Bool("plan", false, "print the SQL without applying it")
 	asJSON := c.Flags().Bool("json", false, "print the database, the SQL and whether it was applied, as JSON")
