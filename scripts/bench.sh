@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Runs a benchmark and prints the results as Markdown tables. Linux only. See docs/internals/benchmarks.md.
-# It exits with 1 if a result misses its target.
+# It exits with 1 if a result misses its target. "The release" is 0609fee, and the checkout must be no worse than it.
 # usage: scripts/bench.sh cost [FLAG...]
 #          CPU, traffic and latency per signed price, and throughput under overload. -h lists the flags.
 #        scripts/bench.sh members [-members 4,16,31] [-seeds 3] [-only SCENARIO]
-#          Traffic, CPU, delivery and delay by network size, compared with release 4e40a08. The scenarios are idle,
+#          Traffic, CPU, delivery and delay by network size, compared with the release. The scenarios are idle,
 #          healthy, "third down", "5% loss", "half cut" and "behind NAT". It takes about 25 minutes.
 #        scripts/bench.sh age [PATTERN]
 #          Cost of signing, a restart, a backlog, the status page and a mirror, with ten times the history.
@@ -17,15 +17,13 @@
 #        scripts/bench.sh table [ROWS]
 #          Query times on a large table. The default of 10 million rows needs 40 GB in /tmp.
 #        scripts/bench.sh candles [-days N] [-runs N] [-partition]
-#          Cold candles and the Month chart on Postgres, compared with release fab73d3, 20 requests at once, and the
+#          Cold candles and the Month chart on Postgres, compared with the release, 20 requests at once, and the
 #          size of the index. The default of 30 days of 20 pairs needs 8 GB in /tmp.
 #        scripts/bench.sh read [-rows N] [-runs N]
-#          Time and memory of verify, mirror and prices --all, compared with release 294d75b. The default of
+#          Time and memory of verify, mirror and prices --all, compared with the release. The default of
 #          100,000 rows needs 4 GB in /tmp.
 #        scripts/bench.sh mirror [ROWS]
 #          One run of the read benchmark, by default with a million rows, which needs ten times the space.
-#        scripts/bench.sh speedup
-#          The read benchmark and the CPU per signed price, compared with 294d75b. It takes about 25 minutes.
 #        scripts/bench.sh crises DIR [TABLE [NAME=VALUE...]]
 #          Rounds lost, gaps and price errors with the defaults and the onchain preset, on the recordings in DIR.
 #          Each is a .csv file with a time column and a price column for each of two to seven exchanges.
@@ -34,9 +32,9 @@
 #        scripts/bench.sh relay [crash|bidding]
 #          Delay and cost of getting prices on chain: in a generated crash while gas spikes, and in a dozen scenarios
 #          with faulty providers and misleading fees.
-#        scripts/bench.sh relay fees DIR [COMMIT]
-#          Delay and cost of the relay's bids on the fee recordings in DIR, compared with COMMIT. The default is the
-#          last change of the bidding rule. It fails if the results differ, unless a row is better and none is worse.
+#        scripts/bench.sh relay fees DIR
+#          Delay and cost of the relay's bids on the fee recordings in DIR, compared with the release.
+#          It fails if the results differ, unless a row is better and none is worse.
 #          parseRecording in node/relay/internal/sender/replay_test.go describes how to record fees.
 #        scripts/bench.sh input
 #          Parsing cost of each kind of input: at its typical size, at ten times that, and over its limit.
@@ -89,11 +87,11 @@
 #         round. The heap grows until each node has buffered 4,096 events for /v1/stream. A journal's size includes
 #         its write-ahead log. A small leak in a periodic task could go unnoticed, and SQLite's memory isn't measured.
 # table   The rows have 3-second rounds. Times are medians of 50 runs, except for the first read.
-# candles The rows have 15-second rounds, and the width of three signatures and a proof, but aren't signed. fab73d3
-#         reads its own schema, and then the checkout migrates and reads the same table. The newest 20,000 rows
+# candles The rows have 15-second rounds, and the width of three signatures and a proof, but aren't signed. The
+#         release reads the table, and then the checkout migrates and reads the same table. The newest 20,000 rows
 #         aren't vacuumed. Before each reading, Postgres and the node restart, and the database's files are evicted
 #         from the page cache. Times cover all pages, and are medians of three pairs. The chart is reloaded until it
-#         is complete. Inserts fill index pages less than a build does, so growth is also measured on a day of them.
+#         is complete. Inserts fill index pages less than a build does, so the index is measured on a day of them.
 # read    Each row has three signatures, and times are medians of three runs. The command shares the two cores with
 #         Postgres 15 and an HTTP source of its own version. mirror mostly waits for the database's inserts.
 set -euo pipefail
@@ -168,10 +166,10 @@ measure_start() {
   costliest_modules "$tmp/cold.json"
 }
 
-# replay_fees runs the checkout's replay on a commit's bidding code, and then on its own: replay_fees DIRECTORY [COMMIT]
+# replay_fees runs the checkout's replay on the release's bidding code, and then on its own: replay_fees DIRECTORY
 replay_fees() {
-  local commit=${2:-726be9d8} # the last change of the bidding rule
-  local package=node/relay/internal/sender test='^TestBiddingMatchesOrBeatsBaseline$' baseline
+  local package=node/relay/internal/sender test='^TestBiddingMatchesOrBeatsBaseline$' commit baseline
+  commit=$(latest_release)
   baseline=$(scripts/checkout.sh "$commit")
   tmp=$(mktemp -d -p /dev/shm) # every bid syncs the spending file
   trap 'rm -rf "$tmp"' EXIT
@@ -186,7 +184,7 @@ case ${1:-} in
   cost) exec go run ./test/cost "${@:2}" ;;
   members)
     say "a row of 31 members takes about a minute per seed"
-    measure '^TestNetworksOutperformBaseline$' ./test/scale -args -seeds 3 "${@:2}"
+    measure '^TestNetworksKeepUpWithBaseline$' ./test/scale -args -seeds 3 "${@:2}"
     ;;
   age)
     need_postgres
@@ -210,20 +208,13 @@ case ${1:-} in
     ;;
   candles)
     need_postgres
-    measure '^TestColdCandlesOutpaceBaseline$' ./test/load -args -- "${@:2}"
+    measure '^TestColdCandlesKeepUpWithBaseline$' ./test/load -args -- "${@:2}"
     ;;
   read)
     need_postgres
-    measure '^TestReadCommandsMatchAndOutpaceBaseline$' ./test/load -args -- "${@:2}"
+    measure '^TestReadCommandsKeepUpWithBaseline$' ./test/load -args -- "${@:2}"
     ;;
   mirror) exec scripts/bench.sh read -rows "${2:-1000000}" -runs 1 ;;
-  speedup)
-    status=0
-    scripts/bench.sh read || status=1
-    echo
-    scripts/bench.sh cost -only price -pairs 1,20,1000 -runs 5 -commit 294d75b || status=1
-    exit "$status"
-    ;;
   crises)
     usage="usage: scripts/bench.sh crises DIR [recordings|sources|nodes [NAME=VALUE...]]"
     TEST_CRISES=$(cd "$OLDPWD" && [ -n "${2:-}" ] && cd "$2" && pwd) || die "$usage"
@@ -233,10 +224,10 @@ case ${1:-} in
     measure "^TestPresetKeepsPricingThroughRecordings\$/${3:-}" ./test/crises | sed -u 's/^| Added/\n&/'
     ;;
   relay)
-    usage="usage: scripts/bench.sh relay [crash|bidding|fees DIR [COMMIT]]"
+    usage="usage: scripts/bench.sh relay [crash|bidding|fees DIR]"
     if [ "${2:-}" = fees ]; then
       recordings=$(cd "$OLDPWD" && [ -n "${3:-}" ] && cd "$3" && pwd) || die "$usage"
-      replay_fees "$recordings" "${4:-}"
+      replay_fees "$recordings"
       exit
     fi
     [[ ${2:-crash} =~ ^(crash|bidding)$ ]] || die "$usage"
@@ -251,5 +242,8 @@ case ${1:-} in
     go test -p 1 -run '^$' -bench '^BenchmarkInput' -benchmem -count 3 ./cmd/... ./consensus/roster ./global/... | compare_sizes
     ;;
   start) measure_start "${@:2}" ;;
-  *) die "usage: scripts/bench.sh cost|members|age|month|load|idle|table|candles|read|mirror|speedup|crises|relay|input|start [ARGUMENT...]" ;;
+  *)
+    benchmarks='cost|members|age|month|load|idle|table|candles|read|mirror|crises|relay|input|start'
+    die "usage: scripts/bench.sh $benchmarks [ARGUMENT...]"
+    ;;
 esac

@@ -15,26 +15,22 @@ type version struct {
 	program string
 }
 
+// baseline is the release that -baseline compares the checkout with.
+const baseline = "0609fee"
+
 // buildScript builds ./node to the path $1. It builds against commit $2, or against the checkout if $2 is empty.
-// Both get the checkout's ./node, and so the same timer slack.
+// Both get the checkout's main.go, and so the same settings and prices.
 const buildScript = `set -eu
 cd "$(dirname "$(go env GOMOD)")"
-if [ -n "$2" ]; then
-  command -v git >/dev/null || { echo 'git is missing; on Debian: apt-get install git'; exit 1; }
-  git -c safe.directory='*' archive --output "$1.tar" --end-of-options "$2"
-  mkdir -p "$1.source/test/cost"
-  tar -x -f "$1.tar" -C "$1.source"
-  rm -rf "$1.source/test/cost/node"
-  cp -R test/cost/node "$1.source/test/cost"
-  cd "$1.source"
-fi
-go build -buildvcs=false -o "$1" ./test/cost/node`
+source=$PWD
+[ -z "$2" ] || source=$(scripts/checkout.sh "$2")
+printf '{"Replace": {"test/cost/node/main.go": "%s"}}' "$PWD/test/cost/node/main.go" >"$1.json"
+go build -C "$source" -buildvcs=false -overlay "$1.json" -o "$1" ./test/cost/node`
 
-// buildVersions builds the commit given with -commit, if any, and then the checkout.
+// buildVersions builds the baseline if -baseline is set, and then the checkout.
 func (b *bench) buildVersions(ctx context.Context, dir string) error {
-	if b.commit != "" {
-		older := version{b.commit, filepath.Join(dir, "node-commit")}
-		if err := b.build(ctx, older, b.commit); err != nil {
+	if b.baseline {
+		if err := b.build(ctx, version{baseline, filepath.Join(dir, "node-baseline")}, baseline); err != nil {
 			return err
 		}
 	}

@@ -51,14 +51,14 @@ func TestOverloadTargetDependsOnLongestGap(t *testing.T) {
 		"a long gap":          {tally{rounds: 30, complete: 15, longestGap: targetGap + 1}, "no"},
 		"short, and no price": {tally{rounds: 3, longestGap: 3, unpriced: true}, "no"},
 	} {
-		older := &result{tally: tally{rounds: 1, complete: 1}}
-		if got := overloadRows("", []*result{older, {tally: c.tally}})[0].verdict(); got != c.want {
+		released := &result{tally: tally{rounds: 1, complete: 1}}
+		if got := overloadRows("", []*result{released, {tally: c.tally}})[0].verdict(); got != c.want {
 			t.Errorf("%s: met = %s, want %s", name, got, c.want)
 		}
 	}
 }
 
-func TestRowsShowRatioToCommit(t *testing.T) {
+func TestRowsShowRatioToBaseline(t *testing.T) {
 	t.Parallel()
 	var got strings.Builder
 	printRows(&got, []row{

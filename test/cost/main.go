@@ -33,7 +33,7 @@ const maxPairs = 1500
 type bench struct {
 	cases    []string
 	sizes    []int // pairs per round; overload and starved use only the last size
-	commit   string
+	baseline bool
 	runs     int
 	warmUp   time.Duration
 	duration time.Duration
@@ -105,7 +105,7 @@ func parseFlags(arguments []string, progress io.Writer) (*bench, error) {
 	only := flags.String("only", "price,steady,idle,overload,starved", "comma-separated `cases` to measure; large is another")
 	sizes := flags.String("pairs", "1,1000",
 		"comma-separated `counts` of pairs per round; overload and starved use\nthe last count")
-	flags.StringVar(&b.commit, "commit", "", "also measure this `commit`, alternating runs with the checkout")
+	flags.BoolVar(&b.baseline, "baseline", false, "also measure "+baseline+", alternating runs with the checkout")
 	flags.IntVar(&b.runs, "runs", 2,
 		"number of runs for each case, except that overload and starved run\nonce, for the same total time")
 	flags.DurationVar(&b.warmUp, "warmup", 8*time.Second, "warm-up time before each measurement")

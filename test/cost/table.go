@@ -60,13 +60,13 @@ func printRows(out io.Writer, rows []row) {
 	}
 }
 
-// ratio returns the checkout's value divided by the commit's, or "" if that is zero.
+// ratio returns the checkout's value divided by the baseline's, or "" if that is zero.
 func (r row) ratio() string {
-	commit, checkout := r.values[0], r.values[1]
-	if commit == 0 {
+	released, checkout := r.values[0], r.values[1]
+	if released == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%.2f", checkout/commit)
+	return fmt.Sprintf("%.2f", checkout/released)
 }
 
 // checkTargets returns an error that names the rows whose target is missed.

@@ -33,30 +33,29 @@ import (
 )
 
 const (
-	candleBaseline   = "fab73d3"
 	historyPairs     = 20
 	roundsPerDay     = 24 * 60 * 4
 	unvacuumedRounds = 20_000 / historyPairs // the most that autovacuum leaves after a migration
 	chartPatience    = time.Minute
-	minCandleSpeedup = 5
-	maxGrowth        = 15.0 // percent
+	maxIndexGrowth   = 15.0 // the percentage that prices_candles may add to new rows
+	maxGrowth        = 1.0  // the percentage that the migration may add to the table
 )
 
 // The test reads one table with the baseline, migrates it, and reads it with the checkout. Pass flags after "-args --".
-func TestColdCandlesOutpaceBaseline(t *testing.T) { //nolint:paralleltest // other tests would skew the measurement
+func TestColdCandlesKeepUpWithBaseline(t *testing.T) { //nolint:paralleltest // other tests would skew the measurement
 	flags := flag.NewFlagSet("candles", flag.ContinueOnError)
 	days := flags.Int("days", 30, "days of history, with 20 pairs every 15 seconds")
 	runs := flags.Int("runs", 3, "number of cold readings; the median counts")
 	partition := flags.Bool("partition", false, "partition the table by month")
 	var released, checkout string
-	flags.StringVar(&released, "released", "", "binary of "+candleBaseline+" (default: build it)")
+	flags.StringVar(&released, "released", "", "binary of "+baseline+" (default: build it)")
 	flags.StringVar(&checkout, "checkout", "", "binary of the checkout (default: build it)")
 	check(t, flags.Parse(flag.Args()))
 	if *days < 1 || *runs < 1 || *runs > historyPairs {
 		t.Fatal("-days must be at least 1, and -runs from 1 to 20")
 	}
 	if released == "" {
-		released = buildRelease(t, candleBaseline)
+		released = buildBaseline(t)
 	}
 	if checkout == "" {
 		checkout = cluster.Build(t)
@@ -77,32 +76,34 @@ func TestColdCandlesOutpaceBaseline(t *testing.T) { //nolint:paralleltest // oth
 	before := h.measure(released, *runs)
 	migration := run(t, checkout, "migrate", "--database", h.db.URL())
 	after := h.measure(checkout, *runs)
-	built := 100 * (after.bytes/before.bytes - 1)
+	migrated := 100 * (after.bytes/before.bytes - 1)
 	inserted := h.growthByInserts()
 
 	out := t.Output()
-	fmt.Fprintf(out, "\n| %d days of %d pairs | %s | This checkout |\n|---|---|---|\n", *days, historyPairs, candleBaseline)
-	fmt.Fprintf(out, "| Cold daily candles of one pair | %.2f s | %.2f s (%.1fx) |\n", before.cold, after.cold, before.cold/after.cold)
+	fmt.Fprintf(out, "\n| %d days of %d pairs | %s | This checkout |\n|---|---|---|\n", *days, historyPairs, baseline)
+	fmt.Fprintf(out, "| Cold daily candles of one pair | %.2f s | %.2f s |\n", before.cold, after.cold)
 	fmt.Fprintf(out, "| Cold Month chart (gives up after a minute) | %.1f s | %.1f s |\n", before.chart, after.chart)
 	fmt.Fprintf(out, "| 20 cold requests at once: succeeded | %d | %d |\n", before.succeeded, after.succeeded)
 	fmt.Fprintf(out, "| Of those, complete in one page | %d | %d |\n", before.complete, after.complete)
 	fmt.Fprintf(out, "| Another read meanwhile | %.2f s | %.2f s |\n", before.otherRead, after.otherRead)
-	fmt.Fprintf(out, "| Table with indexes | %.2f GB | %.2f GB (+%.1f%%; new rows +%.1f%%) |\n", before.bytes/1e9, after.bytes/1e9, built, inserted)
+	fmt.Fprintf(out, "| Table with indexes | %.2f GB | %.2f GB |\n", before.bytes/1e9, after.bytes/1e9)
+	fmt.Fprintf(out, "| The index for candles adds to new rows | | %.1f%% |\n", inserted)
 	fmt.Fprintf(out, "| Migration | | %.0f s |\n", migration.seconds)
 	if !reflect.DeepEqual(before.candles, after.candles) {
-		t.Errorf("got the candles %v, want %v as from %s", after.candles, before.candles, candleBaseline)
+		t.Errorf("got the candles %v, want %v as from %s", after.candles, before.candles, baseline)
 	}
-	if speedup := before.cold / after.cold; speedup < minCandleSpeedup {
-		t.Errorf("cold candles are %.1f times as fast as with %s, want %d", speedup, candleBaseline, minCandleSpeedup)
-	}
+	checkNoSlower(t, "cold candles", before.cold, after.cold)
 	if after.chart >= chartPatience.Seconds() {
 		t.Errorf("the Month chart is still loading after %s", chartPatience)
 	}
 	if after.succeeded != historyPairs {
 		t.Errorf("%d simultaneous requests succeeded, want %d", after.succeeded, historyPairs)
 	}
-	if growth := max(built, inserted); growth > maxGrowth {
-		t.Errorf("the table grew by %.1f%%, want at most %.0f%%", growth, maxGrowth)
+	if migrated > maxGrowth {
+		t.Errorf("the migration added %.1f%% to the table, want at most %.0f%%", migrated, maxGrowth)
+	}
+	if inserted > maxIndexGrowth {
+		t.Errorf("the index added %.1f%% to new rows, want at most %.0f%%", inserted, maxIndexGrowth)
 	}
 }
 
@@ -128,7 +129,7 @@ func (h *longHistory) sql(statement string, targets ...any) {
 }
 
 // insert adds rounds in the order that a node would. from and until count rounds before the end. IDs ascend, which is
-// faster than random ones, and makes the baseline's table a little smaller.
+// faster than random ones, and makes the table a little smaller.
 func (h *longHistory) insert(from, until int) {
 	hex := func(bytes int) string { return "0x" + strings.Repeat("ab", bytes) }
 	array := func(item string, count int) string { return "[" + strings.Repeat(item+",", count-1) + item + "]" }
@@ -204,22 +205,19 @@ func (h *longHistory) requestAllPairs(node string, r *historyResult) {
 	}
 	global.Wait(h.t.Context(), 200*time.Millisecond)
 	began := time.Now()
-	_, _ = h.get(node + "/v1/prices?limit=1") // the baseline may time out
+	_, err := h.get(node + "/v1/prices?limit=1")
 	r.otherRead = time.Since(began).Seconds()
 	requests.Wait()
+	check(h.t, err)
 	r.succeeded, r.complete = succeeded.Load(), complete.Load()
 }
 
 // allCandles reads every page of a pair's candles, and checks that they cover every round.
 func (h *longHistory) allCandles(node string, pair int) (all []store.Candle) {
 	for cursor := new(""); cursor != nil; {
-		cluster.Eventually(h.t, time.Minute, "a page of candles arrives", func() bool { // the baseline may time out
-			page, err := h.candles(node, pair, *cursor)
-			if err == nil {
-				all, cursor = append(all, page.Candles...), page.Next
-			}
-			return err == nil
-		})
+		page, err := h.candles(node, pair, *cursor)
+		check(h.t, err)
+		all, cursor = append(all, page.Candles...), page.Next
 	}
 	rounds := 0
 	for i := range all {

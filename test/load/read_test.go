@@ -30,12 +30,25 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// baseline is the release that the read paths are compared with.
-const baseline = "294d75b"
+const (
+	// baseline is the release that the checkout is compared with.
+	baseline = "0609fee"
+	// The margin for noise is a factor, because times vary by up to half between runs, and a constant for short runs.
+	noiseFactor  = 1.5
+	noiseSeconds = 0.1
+)
+
+// checkNoSlower compares the baseline's seconds with the checkout's.
+func checkNoSlower(t *testing.T, title string, before, after float64) {
+	t.Helper()
+	if limit := before*noiseFactor + noiseSeconds; after > limit {
+		t.Errorf("%s: took %.2f s, want at most %.2f s, because %s took %.2f s", title, after, limit, baseline, before)
+	}
+}
 
 // The test times verify, mirror and prices --all against the baseline. Both must print the same output, and the
-// checkout must reach the target speedups. Pass -rows and -runs after "-args --".
-func TestReadCommandsMatchAndOutpaceBaseline(t *testing.T) { //nolint:paralleltest // other tests would skew the measurement
+// checkout must be no slower. Pass -rows and -runs after "-args --".
+func TestReadCommandsKeepUpWithBaseline(t *testing.T) { //nolint:paralleltest // other tests would skew the measurement
 	flags := flag.NewFlagSet("read", flag.ContinueOnError)
 	rows := flags.Int("rows", 100_000, "number of rows, with 20 pairs per round")
 	runs := flags.Int("runs", 3, "number of runs of each command; the median counts")
@@ -44,7 +57,7 @@ func TestReadCommandsMatchAndOutpaceBaseline(t *testing.T) { //nolint:parallelte
 	if rounds < 1 || *runs < 1 {
 		t.Fatal("-rows must be at least 20, and -runs at least 1")
 	}
-	c := &comparison{t: t, runs: *runs, programs: [2]string{buildRelease(t, baseline), cluster.Build(t)}}
+	c := &comparison{t: t, runs: *runs, programs: [2]string{buildBaseline(t), cluster.Build(t)}}
 	server := postgrestest.Start(t, "-c", "fsync=on", "-c", "synchronous_commit=on", "-c", "full_page_writes=on")
 	network := storetest.NewNetwork(t, "acme", nodes, quorum)
 	trust := []string{"--network", "acme", "--signers", signersOf(network)}
@@ -53,12 +66,12 @@ func TestReadCommandsMatchAndOutpaceBaseline(t *testing.T) { //nolint:parallelte
 	source, target := server.Database(t), server.Database(t)
 	run(t, c.programs[0], "migrate", "--database", source)
 	run(t, c.programs[0], "migrate", "--database", target)
-	fmt.Fprintf(t.Output(), "\n| Command, %d rounds | %s | This checkout | Speedup | Target | Peak RSS |\n", rounds, baseline)
-	fmt.Fprintln(t.Output(), "|---|---|---|---|---|---|")
-	c.compare("verify, 20 pairs", 5, func(program string) measurement {
+	fmt.Fprintf(t.Output(), "\n| Command, %d rounds | %s | This checkout | Ratio | Peak RSS |\n", rounds, baseline)
+	fmt.Fprintln(t.Output(), "|---|---|---|---|---|")
+	c.compare("verify, 20 pairs", func(program string) measurement {
 		return run(t, program, append([]string{"verify", export}, trust...)...)
 	})
-	c.compare("verify, 1 pair", 0, func(program string) measurement {
+	c.compare("verify, 1 pair", func(program string) measurement {
 		return run(t, program, append([]string{"verify", single}, trust...)...)
 	})
 	mirror := func(program, from, to string) measurement {
@@ -68,19 +81,19 @@ func TestReadCommandsMatchAndOutpaceBaseline(t *testing.T) { //nolint:parallelte
 		}
 		return m
 	}
-	c.compare("mirror, file to SQLite", 0, func(program string) measurement {
+	c.compare("mirror, file to SQLite", func(program string) measurement {
 		file := filepath.Join(t.TempDir(), "prices.db")
 		defer os.Remove(file)
 		return mirror(program, export, "sqlite:"+file)
 	})
-	c.compare("mirror, file to Postgres", 2, func(program string) measurement {
+	c.compare("mirror, file to Postgres", func(program string) measurement {
 		return mirror(program, export, emptied(t, source))
 	})
 	urls := map[string]string{} // each program reads from a server of its own version
 	for _, program := range c.programs {
 		urls[program] = startAPI(t, program, append([]string{"--database", source}, trust...))
 	}
-	c.compare("mirror, HTTP to Postgres", 2, func(program string) measurement {
+	c.compare("mirror, HTTP to Postgres", func(program string) measurement {
 		m := mirror(program, urls[program], emptied(t, target))
 		m.output = "" // it names the URL
 		return m
@@ -91,10 +104,10 @@ func TestReadCommandsMatchAndOutpaceBaseline(t *testing.T) { //nolint:parallelte
 			t.Errorf("the mirror's database has %d rows, want %d", m.lines, 20*rounds)
 		}
 	}
-	c.compare("prices --all --json, Postgres", 2, func(program string) measurement {
+	c.compare("prices --all --json, Postgres", func(program string) measurement {
 		return run(t, program, "prices", "--all", "--json", "--network", "acme", "--database", source)
 	})
-	c.compare("prices --all --json, HTTP", 2, func(program string) measurement {
+	c.compare("prices --all --json, HTTP", func(program string) measurement {
 		return run(t, program, "prices", "--all", "--json", "--url", urls[program])
 	})
 }
@@ -106,8 +119,8 @@ type comparison struct {
 	programs [2]string // the baseline and the checkout
 }
 
-// compare alternates between the programs and prints a row of the table. A target of 0 means none.
-func (c *comparison) compare(title string, target float64, measure func(program string) measurement) {
+// compare alternates between the programs and prints a row of the table.
+func (c *comparison) compare(title string, measure func(program string) measurement) {
 	var seconds [2][]float64
 	peak := 0
 	for range c.runs {
@@ -119,15 +132,9 @@ func (c *comparison) compare(title string, target float64, measure func(program 
 		peak = max(peak, after.peak)
 	}
 	before, after := median(seconds[0]), median(seconds[1])
-	goal := "none"
-	if target > 0 {
-		goal = fmt.Sprintf("%.0fx", target)
-	}
-	fmt.Fprintf(c.t.Output(), "| %s | %.1f s | %.1f s | %.1fx | %s | %d MiB |\n",
-		title, before, after, before/after, goal, peak>>10)
-	if before/after < target {
-		c.t.Errorf("%s: %.2f times as fast as %s, want %.0f", title, before/after, baseline, target)
-	}
+	fmt.Fprintf(c.t.Output(), "| %s | %.1f s | %.1f s | %.2f | %d MiB |\n",
+		title, before, after, after/before, peak>>10)
+	checkNoSlower(c.t, title, before, after)
 }
 
 // measurement describes one run of a command.
@@ -186,13 +193,13 @@ func emptied(t *testing.T, database string) string {
 	return database
 }
 
-func buildRelease(t *testing.T, commit string) string {
+func buildBaseline(t *testing.T) string {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), commit)
-	build := exec.CommandContext(t.Context(), "sh", "-euc", cluster.ReleaseScript(commit), "build", program)
+	program := filepath.Join(t.TempDir(), baseline)
+	build := exec.CommandContext(t.Context(), "sh", "-euc", cluster.ReleaseScript(baseline), "build", program)
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", commit, err, out)
+		t.Fatalf("build %s: %v\n%s", baseline, err, out)
 	}
 	return program
 }

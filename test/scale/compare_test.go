@@ -16,12 +16,11 @@ import (
 	"time"
 )
 
-// The targets, which compare the checkout with a release that forwards every message across regions.
+// The targets, which compare the checkout with the release. They leave a margin for noise.
 const (
-	baseline        = "4e40a08"
+	baseline        = "0609fee"
 	largest         = 31
-	large           = 16                     // the smallest size that maxHealthySent applies to
-	maxHealthySent  = 1.0 / 3                // of the baseline's bytes
+	maxHealthySent  = 1.2                    // times the baseline's bytes
 	minDelivered    = 0.99                   // in the largest network; the percentiles omit the rest
 	maxHealthyDelay = 250 * time.Millisecond // added to the baseline's 95th percentile
 	maxFaultyP95    = 2 * time.Second
@@ -45,7 +44,7 @@ type job struct {
 func TestJob(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	text := os.Getenv("TEST_JOB")
 	if text == "" {
-		t.Skip("TestNetworksOutperformBaseline runs this test")
+		t.Skip("TestNetworksKeepUpWithBaseline runs this test")
 	}
 	var j job
 	check(t, json.Unmarshal([]byte(text), &j))
@@ -86,7 +85,7 @@ go test -C "$2" -c -vet=off -tags slow -o baseline.test ./test/scale`
 	return filepath.Join(dir, "baseline.test")
 }
 
-func TestNetworksOutperformBaseline(t *testing.T) { //nolint:paralleltest // it measures CPU time
+func TestNetworksKeepUpWithBaseline(t *testing.T) { //nolint:paralleltest // it measures CPU time
 	if *seeds == 0 {
 		t.Skip("scripts/bench.sh members runs this test, with -seeds")
 	}
@@ -138,8 +137,8 @@ func checkTargets(t *testing.T, size int, s scenario, before, after result) {
 	if size == largest && float64(len(after.Delays)) < minDelivered*float64(after.Due) {
 		t.Errorf("%s: %d of %d deliveries, want at least %.0f%%", name, len(after.Delays), after.Due, 100*minDelivered)
 	}
-	if ratio := after.meanSent() / before.meanSent(); s.name == "healthy" && size >= large && ratio > maxHealthySent {
-		t.Errorf("%s: sent %.2f of the baseline's bytes, want at most %.2f", name, ratio, maxHealthySent)
+	if ratio := after.meanSent() / before.meanSent(); s.name == "healthy" && ratio > maxHealthySent {
+		t.Errorf("%s: sent %.2f times the baseline's bytes, want at most %.2f", name, ratio, maxHealthySent)
 	}
 	limit := maxFaultyP95
 	if s.fault == nil {

@@ -5,7 +5,7 @@
 // certificate: the round's start and the certificate's completion in Unix milliseconds, then one digit per
 // pair of the network, which is 1 if the certificate includes the pair.
 //
-// This package is also built against older commits, so it may use only the API of release 64e38eb.
+// -baseline also builds this file against the release, so it may use only the API that the release has.
 package main
 
 import (
