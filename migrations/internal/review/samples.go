@@ -65,11 +65,13 @@ func (r *review) validSamples() string {
 
 // nodeRows turns samples into the columns that every node version writes, and created_time. Twins have the same
 // signatures, proof and observed_time. The times that no signature covers have whole seconds, because rounding them
-// does no harm. With one member, there is no proof and no delay.
+// does no harm. With one member, there is no proof and no delay. The signatures come from an array that
+// Postgres builds once, because building them for each row would take most of the review's time.
 const nodeRows = `SELECT '0x' || repeat(md5(concat(network, pair, age)), 2) AS id, network::text, pair::text, price,
 	'0x' || lpad('1', 40, '0') AS first_signer,
-	(SELECT jsonb_agg(jsonb_build_object('signer', '0x' || lpad(member::text, 40, '0'),
-		'signature', '0x' || repeat(md5(member::text), 4) || '1b')) FROM generate_series(1, members) member) AS sign_data,
+	(ARRAY(SELECT jsonb_agg(jsonb_build_object('signer', '0x' || lpad(member::text, 40, '0'),
+		'signature', '0x' || repeat(md5(member::text), 4) || '1b')) OVER (ORDER BY member)
+		FROM generate_series(1, 31) member ORDER BY member))[members] AS sign_data,
 	CASE members WHEN 1 THEN '[]' ELSE jsonb_build_array('0x' || repeat(md5(members::text), 2)) END AS proof,
 	price - below AS lowest, price + above AS highest, members AS observers, times.round_time,
 	CASE members WHEN 1 THEN times.round_time ELSE times.signed - interval '0.877 seconds' END AS observed_time,
