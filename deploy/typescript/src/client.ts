@@ -121,7 +121,7 @@ export class Client {
    * connect, it fetches the latest price after each attempt.
    */
   stream(pair: string, options: StreamOptions): AsyncGenerator<VerifiedPrice, void> {
-    // JavaScript may pass a list too. An overload for that would keep wrappers of this method from compiling.
+    // JavaScript may pass a list too. TypeScript uses streamMany for that.
     return this.#follow(pair, options) as AsyncGenerator<VerifiedPrice, void>
   }
 
