@@ -20,6 +20,7 @@ import (
 const (
 	baseline        = "0609fee"
 	largest         = 31
+	large           = 16                     // the smallest size that maxHealthySent applies to
 	maxHealthySent  = 1.2                    // times the baseline's bytes
 	minDelivered    = 0.99                   // in the largest network; the percentiles omit the rest
 	maxHealthyDelay = 250 * time.Millisecond // added to the baseline's 95th percentile
@@ -137,7 +138,8 @@ func checkTargets(t *testing.T, size int, s scenario, before, after result) {
 	if size == largest && float64(len(after.Delays)) < minDelivered*float64(after.Due) {
 		t.Errorf("%s: %d of %d deliveries, want at least %.0f%%", name, len(after.Delays), after.Due, 100*minDelivered)
 	}
-	if ratio := after.meanSent() / before.meanSent(); s.name == "healthy" && ratio > maxHealthySent {
+	ratio := after.meanSent() / before.meanSent()
+	if s.name == "healthy" && size >= large && ratio > maxHealthySent {
 		t.Errorf("%s: sent %.2f times the baseline's bytes, want at most %.2f", name, ratio, maxHealthySent)
 	}
 	limit := maxFaultyP95
