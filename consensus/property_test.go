@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/forge"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 const networkRuns = 400
@@ -24,6 +25,9 @@ func TestRandomNetworksKeepGuarantees(t *testing.T) {
 	for seed := range uint64(networkRuns) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
+			if seed >= networkRuns/5 {
+				skip.UnlessSlow(t)
+			}
 			checkRandomNetwork(t, seed)
 		})
 	}

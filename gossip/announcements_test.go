@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // A node announces its own message only if a peer may have missed something: if the streams are younger than the 6 s
 // of announceWindow, or if the node has just forwarded a message. The test detects an announcement by its timing,
 // because no other gossip follows a message by more than a round trip.
 func TestOwnMessageIsAnnouncedOnlyOnNewStreams(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	for name, c := range map[string]struct { //nolint:paralleltest // as above
 		connected time.Duration // how long before the message the nodes connect
 		forwarded bool          // the publisher has just forwarded another message

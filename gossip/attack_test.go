@@ -16,11 +16,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // An attacker floods one of four honest nodes until it is banned, and then tries to reconnect. Honest traffic must
 // not slow down.
 func TestFloodingPeerIsBanned(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	other, yes := "/gossip-price/2/test/other", true
 	for name, attack := range map[string]struct { //nolint:paralleltest // see simulate
 		rpc   func(i int) *pb.RPC

@@ -18,6 +18,7 @@ import (
 	"github.com/libp2p/go-msgio"
 
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 const locateID = "/gossip-price/2/test/locate"
@@ -103,6 +104,7 @@ func respondWith(n *testNode, signed []byte) {
 }
 
 func TestMovedPeerIsFoundAtNewAddress(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	for name, move := range map[string]func(c *trio){ //nolint:paralleltest // see simulate
 		"quick restart": func(c *trio) {
 			c.mover.stop()

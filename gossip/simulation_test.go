@@ -19,6 +19,7 @@ import (
 	"github.com/marcopolo/simnet"
 
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // simNetwork is a simulated network. While cut is set, it is partitioned into even and odd hosts.
@@ -68,6 +69,7 @@ func (sim *simNetwork) host(i int) gossip.HostConfig {
 }
 
 func TestMeshRecoversFromPartitions(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		boot := startBootstrap(t, sim.host(100), gossip.Config{})

@@ -89,6 +89,7 @@ func TestQuietRoundsStoreNothingAndStayHealthy(t *testing.T) { //nolint:parallel
 }
 
 func TestQuietRoundBecomesFinal(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	for name, test := range map[string]struct { //nolint:paralleltest // see simulate
 		nodes, down       int
 		removed, noPrices bool

@@ -11,11 +11,13 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // When a node gives up on a hanging source, the prices that it already has are signed in the same attempt, however
 // short the rounds are. A clock change during a fetch costs only that fetch.
 func TestRoundsAreSignedDespiteHangingSource(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	for _, interval := range []time.Duration{3 * time.Second, 15 * time.Second} { //nolint:paralleltest // see simulate
 		t.Run(interval.String(), func(t *testing.T) { simulateHangingSource(t, interval) })
 	}
@@ -63,6 +65,7 @@ func (s hangingSource) Fetch(ctx context.Context, _ []price.Pair, _ func(price.Q
 // report the failure of the next round's fetch.
 func TestStartAtEndOfRoundDoesNotBlameSource(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	cfg := processConfig(t.TempDir())
 	cfg.MinimumSignerCount, cfg.FetchPriceInterval = 1, 2*time.Second
 	end := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)

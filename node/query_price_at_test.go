@@ -7,6 +7,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/simulation"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 type answer struct {
@@ -45,6 +46,7 @@ func wantNotFinal(t *testing.T, n *simulation.Node, asked consensus.Round, when 
 
 // Two nodes miss a price. Catching up with each other proves nothing, because the other three are a quorum.
 func TestMissedRoundIsNotFinalBeforeCatchUp(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 5, func(t *testing.T, s network) {
 		s.Settings.DeviationThreshold = 5_000
 		first, away := s.NextRound(), s.Nodes[0]
@@ -71,6 +73,7 @@ func TestMissedRoundIsNotFinalBeforeCatchUp(t *testing.T) { //nolint:paralleltes
 }
 
 func TestRoundTooOldForCatchUpIsNotFinal(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 4, func(t *testing.T, s network) {
 		away := s.Nodes[3]
 		away.UseOwnDatabase()
@@ -110,6 +113,7 @@ func TestPendingSinceIsTheOldestPendingRound(t *testing.T) { //nolint:parallelte
 
 // Catching up with a peer that has just connected must not postpone the other witnesses.
 func TestQuietRoundBecomesFinalDespiteFlappingPeer(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 5, func(t *testing.T, s network) {
 		s.Settings.DeviationThreshold = 5000
 		s.Feed = func(int, consensus.Round, price.Pair) string { return "3200" }

@@ -33,6 +33,7 @@ func unhealthyChecks(n *simulation.Node) []health.Check {
 }
 
 func TestNetworkWorksWithOnlyRemoteKeys(t *testing.T) { //nolint:paralleltest // see simulate
+	skip.UnlessSlow(t)
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.Settings.FetchPriceInterval = 10 * time.Minute
 		var signers []*forge.Signer

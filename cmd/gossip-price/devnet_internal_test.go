@@ -5,10 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // The test runs a devnet with GP_ settings in the environment, and then checks when the read commands use its database.
 func TestDevnetReadsSettingsAndIsTheFallbackDatabase(t *testing.T) {
+	skip.UnlessSlow(t)
 	home := t.TempDir()
 	t.Setenv("HOME", home)
 	expect(t, exitFailure, "", "select a database with --database", "", "prices")

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func saveKeyFile(t *testing.T, text string) string {
@@ -64,6 +66,7 @@ func TestKeygenRejectsAnEmptyPath(t *testing.T) {
 
 func TestKeygenEncryptsAKey(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	plain, password := saveKeyFile(t, strings.Repeat("5e", 32)), saveKeyFile(t, "secret\n")
 	out := filepath.Join(t.TempDir(), "keystore.json")
 	expect(t, 2, "", "needs a path", "", "keygen", "--out", out, "--password-file", "")

@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/test/message"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -99,6 +100,7 @@ func TestMirrorReadsExportWhoseNameLooksLikeADatabase(t *testing.T) {
 
 func TestMirrorFollowsDatabase(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	network := storetest.NewNetwork(t, "acme", 1, 1)
 	rowsAt := func(at time.Time) []consensus.Row {
 		return storetest.Rows(network.Certify(t, consensus.Round(at.Unix()), 3000), "acme")

@@ -16,6 +16,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // ethersPassword opens testdata/ethers*.json, which ethers 5.8.0 and 6.17.0 wrote for anvil's first account.
@@ -92,6 +93,7 @@ func TestOpenKeyExplainsKeystoreErrors(t *testing.T) {
 
 // The test is not parallel, because it measures the process's memory.
 func TestSaveKeyWritesGethKeystoreAndFreesMemory(t *testing.T) { //nolint:paralleltest // see above
+	skip.UnlessSlow(t)
 	checkReleased := func(after string) {
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)

@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -107,6 +108,7 @@ func describeRows(rows []consensus.Row) []string {
 
 func TestPagingListsEachPriceOnceWhilePricesGetStored(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	testPagingWhileStoring(t, newSQLiteAddress)
 }
 
@@ -246,6 +248,7 @@ func TestPendingPricesWithoutQuorumAreNotListed(t *testing.T) {
 // A page ends early if it takes too much work, and the next one resumes there.
 func TestLongBacklogIsListedInBoundedPages(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	for name, test := range map[string]struct {
 		rounds, pairs int
 		pair          price.Pair

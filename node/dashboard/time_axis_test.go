@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // setTwoPrices changes f so that its chart has two prices, the given time apart, the second at end.
@@ -72,6 +73,7 @@ func TestTimeAxisLabelsRoundTimes(t *testing.T) {
 // A reader needs two labels to see the scale. This covers charts from one second to two months long.
 func TestTimeAxisHasTwoOrMoreDistinctLabels(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	f := healthy(t, 4, 1)
 	end := f.network.Time.Time
 	for length := time.Second; length < 60*24*time.Hour; length += max(time.Second, (length / 4).Truncate(time.Second)) {

@@ -112,6 +112,7 @@ func options(t *testing.T) (devnet.Options, *output) {
 
 func TestDevnetSignsStoresAndPrintsSummary(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	o, out := options(t)
 	o.Scenario = nil
 	o.Pairs = "btc/usd" // a single pair gets the file's prices unscaled
@@ -438,6 +439,7 @@ func TestSettingsApplyOrAreReportedAsIgnored(t *testing.T) {
 // With two sources, neither can be shown to be the wrong one.
 func TestTwoDisagreeingSourcesAreBothNamed(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	o, out := options(t)
 	o.Scenario.Settings, o.Scenario.Faults = map[string]string{"GP_SOURCES": "coinbase,kraken"}, faults{"kraken": {Lie: -30_000}}
 	start(t, o)

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // readingOnlyData imitates GoQuorum and Viction, which ignore a call's "input".
@@ -57,6 +59,7 @@ func behindLoadBalancer(message string) rpcHandler {
 
 func TestRelayWorksWithOtherServersThanGoEthereum(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	for name, server := range map[string]rpcHandler{
 		"reads only data":  readingOnlyData,
 		"has other fields": withOnlyUsedFields,

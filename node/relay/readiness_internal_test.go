@@ -191,6 +191,7 @@ func TestStalledChainFailsReadiness(t *testing.T) {
 
 func TestSilentNodesFailReadiness(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	with(t, func(w *world) {
 		r := w.startReady()
 		w.skip(r.Heartbeat + testMaxAge*time.Second - settle)

@@ -19,6 +19,7 @@ func ownThreshold(pair price.Pair, ppm uint64) func(*Options) {
 
 func TestEachPairIsPushedAtItsOwnThreshold(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	with(t, func(w *world) {
 		all := storetest.Pairs(20)
 		tight, loose, other := all[0], all[1], all[2]
@@ -47,6 +48,7 @@ func TestEachPairIsPushedAtItsOwnThreshold(t *testing.T) {
 // The relay's threshold is 0.5%, and the contract's price is 3000.
 func TestPriceIsPushedIfTheMarketCanPassTheThresholdUnsigned(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	own := &api.Thresholds{Default: 1_000, Pairs: map[price.Pair]uint64{"ETH-USD": 5_000}}
 	for name, test := range map[string]struct {
 		nodes           []*api.Thresholds
@@ -135,6 +137,7 @@ func (w *world) waitForOrder(step time.Duration, places map[*running]int) {
 // more than one push that is paid twice.
 func TestRelaysWithDifferentThresholdsResumeTakingTurns(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	with(t, func(w *world) {
 		both := func(o *Options) { o.Others = forge.Addresses(w.payers[:2]) }
 		tight, loose := w.start(both, ownThreshold("ETH-USD", 1_000)), w.start(both, w.secondPayer)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/forge"
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // shownTips are the tips that an RPC reports, in gwei. Without a median, it doesn't support eth_feeHistory.
@@ -42,6 +43,7 @@ func (tips shownTips) neverMine(c *call) rpcResponse {
 
 func TestUnminedPushNamesFeeLimitOnlyIfOthersPayMore(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	for name, test := range map[string]struct {
 		tips  shownTips
 		named bool
@@ -68,6 +70,7 @@ func TestUnminedPushNamesFeeLimitOnlyIfOthersPayMore(t *testing.T) {
 
 func TestSpareWarnsUntilOneOfItsTransactionsIsMined(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	pool := new(providerPool)
 	pool.holding.Store(true)
 	for name, test := range map[string]struct {
@@ -104,6 +107,7 @@ func TestSpareWarnsUntilOneOfItsTransactionsIsMined(t *testing.T) {
 
 func TestLosingARaceCausesNoWarning(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	for name, rpc := range map[string]rpcHandler{
 		"mined too late":                  on(sendMethod, slow(2*time.Second)),
 		"dropped because it would revert": twice(lose),
@@ -128,6 +132,7 @@ func TestLosingARaceCausesNoWarning(t *testing.T) {
 
 func TestHeldPushNamesFeeLimitOnceTipsRise(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	with(t, func(w *world) {
 		r := w.startWithRPC(shownTips{1, 1, 1}.neverMine)
 		w.deliver("3000", r)

@@ -13,6 +13,8 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient/simulated"
 	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // faultIf applies a fault to some transactions, and leaves all other calls to another handler.
@@ -51,6 +53,7 @@ func TestLostTransactionIsSentAgainIfRaisesAreRejected(t *testing.T) {
 // The relay takes this rejection for a demand to pay more, although only a smaller batch helps.
 func TestBatchShrinksIfNoBidIsAccepted(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	with(t, func(w *world) {
 		isLarge := func(tx *types.Transaction) bool { return tx.Gas() > 200_000 }
 		r := w.startWithRPC(faultIf(isLarge, reject("total fee not allowed"), passThrough), pairs(2))

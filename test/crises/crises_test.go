@@ -1,3 +1,5 @@
+//go:build slow
+
 package crises_test
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/gossip-price/gossip-price/test/crises"
 	"github.com/gossip-price/gossip-price/test/message"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func TestPresetSignsEveryRoundOfACrash(t *testing.T) { //nolint:paralleltest // see simulation.Run
@@ -22,9 +23,6 @@ func TestPresetSignsEveryRoundOfACrash(t *testing.T) { //nolint:paralleltest // 
 		{name: "Two sources down", faulty: 2, error: -1},
 	}, faults[:3]...) {
 		t.Run(f.name, func(t *testing.T) {
-			if seed > 0 {
-				skip.UnlessSlow(t)
-			}
 			s := replay(t, crises.Crash(uint64(seed), 10*time.Minute), onchain, f)
 			if s.rounds != 40 || s.lost != 0 || s.outside != 0 || s.gap >= 30*time.Second || s.off > 0.2 {
 				t.Errorf("got %+v, want 40 signed rounds within the healthy range, under 30 s apart and at most 20%% off", s)
@@ -34,7 +32,6 @@ func TestPresetSignsEveryRoundOfACrash(t *testing.T) { //nolint:paralleltest // 
 }
 
 func TestPresetKeepsPricingWhenNodesSeeDifferentExchanges(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	crash := crises.Crash(2, 10*time.Minute)
 	for _, f := range nodeFaults {
 		if s := replay(t, crash, onchain, f.fault); s.lostPercent() > f.maxLostPercent || s.gap > maxGap || s.outside > 0 {
@@ -49,7 +46,6 @@ func TestPresetKeepsPricingWhenNodesSeeDifferentExchanges(t *testing.T) { //noli
 
 // Two exchanges must agree closely, and three need not.
 func TestReplaySeparatesLossesInAThinMarket(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	r := crises.Recording{Step: time.Hour, Samples: []crises.Sample{{100, 100, 0}, {100, 90, 0}, {100, 90, 95}}}
 	s := replay(t, r, onchain, fault{})
 	if s.lost != 1 || s.thin != 2 || s.lostThin != 1 || s.gap != 2*time.Hour || s.liquidGap != time.Hour {
@@ -68,7 +64,6 @@ func TestReplayMeasuresAnOutage(t *testing.T) { //nolint:paralleltest // see sim
 
 // The four nodes share an IP address, so their requests count together.
 func TestPresetUsesEverySourceForTwentyPairsWithinRateLimits(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	const rounds = 24
 	coins := strings.Fields("BTC ETH SOL XRP DOGE ADA AVAX LINK DOT LTC BCH UNI AAVE XLM ATOM NEAR SUI ARB OP POL")
 	simulation.Run(t, 4, func(n *simulation.Network) {

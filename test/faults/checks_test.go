@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -15,7 +17,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/members"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func checkOf(member *simulation.Node, name string) health.Check {
@@ -74,7 +75,6 @@ func newQuotes(n *simulation.Network) *quotes {
 }
 
 func TestSafetyMarginTracksMemberFaults(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		self, third, fourth := n.Nodes[0], n.Nodes[2].Signer().Short(), n.Nodes[3].Signer().Short()
@@ -152,7 +152,6 @@ func TestSafetyMarginTracksMemberFaults(t *testing.T) { //nolint:paralleltest //
 
 // Enough members agree, but one of the three never signs.
 func TestMissingSignatureIsNamed(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Nodes[2].Behaviour, n.Nodes[3].Behaviour = simulation.Silent, simulation.Dead
@@ -163,7 +162,6 @@ func TestMissingSignatureIsNamed(t *testing.T) { //nolint:paralleltest // see si
 }
 
 func TestDuplicateKeyWarnsUntilOneNodeStops(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for _, delay := range []time.Duration{0, 7 * time.Second} { //nolint:paralleltest // as above
 		t.Run(delay.String(), func(t *testing.T) {
 			simulation.Run(t, 4, func(n *simulation.Network) {
@@ -196,7 +194,6 @@ func TestDuplicateKeyWarnsUntilOneNodeStops(t *testing.T) { //nolint:paralleltes
 
 // A node that signed its heartbeat while it had no peers must not appear to have a slow clock when one connects.
 func TestLateConnectionShowsNoClockOffset(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Links.Near()
 		first := n.Nodes[0]
@@ -225,7 +222,6 @@ func TestLateConnectionShowsNoClockOffset(t *testing.T) { //nolint:paralleltest 
 
 // Each of these setups works, so no check may warn.
 func TestWorkingTopologiesRaiseNoWarning(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for name, setup := range map[string]func(*simulation.Network){ //nolint:paralleltest // as above
 		"two members behind NAT": func(n *simulation.Network) {
 			n.Links.Cut(func(from, to int) bool { return from >= 2 && to >= 2 })
@@ -256,7 +252,6 @@ func TestWorkingTopologiesRaiseNoWarning(t *testing.T) { //nolint:paralleltest /
 
 // A member whose clock is two seconds behind starts each round after it was signed, but could replace another.
 func TestLaggingMemberCountsTowardMargin(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Nodes[3].Ahead.Store(int64(-2 * time.Second))
@@ -269,7 +264,6 @@ func TestLaggingMemberCountsTowardMargin(t *testing.T) { //nolint:paralleltest /
 // In a quiet market, a restarted node sees no quorum until the next round. The check allows for that once, but
 // further restarts must not extend the allowance.
 func TestRepeatedRestartsDoNotHideLostQuorum(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = 2*time.Minute, 5_000
@@ -311,7 +305,6 @@ func TestAbsentMemberIsNamed(t *testing.T) { //nolint:paralleltest // see simula
 // A node gets a grace period after it starts. If its clock was ahead at the time, that period must not last until the
 // recorded start time.
 func TestStartWithFastClockDoesNotHideLostQuorum(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Settings.DeviationThreshold = 5_000
@@ -329,7 +322,6 @@ func TestStartWithFastClockDoesNotHideLostQuorum(t *testing.T) { //nolint:parall
 
 // Node 3 is 5% off for one of two pairs, which costs that pair its quorum because node 2 is down.
 func TestOutlierWarnsBeforeItsPeersDo(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		n.Nodes[2].Behaviour = simulation.Dead
@@ -352,7 +344,6 @@ func TestOutlierWarnsBeforeItsPeersDo(t *testing.T) { //nolint:paralleltest // s
 }
 
 func TestTieBlamesNobody(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		q[2][1].Store(2850)
@@ -370,7 +361,6 @@ func TestTieBlamesNobody(t *testing.T) { //nolint:paralleltest // see simulation
 }
 
 func TestParticipationCountsRoundsWithoutAPrice(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.StartAll()
@@ -386,7 +376,6 @@ func TestParticipationCountsRoundsWithoutAPrice(t *testing.T) { //nolint:paralle
 
 // An overloaded node observes a pair only in some rounds.
 func TestOutlierWarnsAboutRarelyObservedPair(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		honest := n.Feed
@@ -404,7 +393,6 @@ func TestOutlierWarnsAboutRarelyObservedPair(t *testing.T) { //nolint:parallelte
 
 // Node 2 restores the quorum. Node 3 follows during the same attempt, too late to observe.
 func TestReturningMemberDoesNotLowerMargin(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Settings.FetchPriceInterval = 3 * time.Minute
@@ -428,7 +416,6 @@ func TestReturningMemberDoesNotLowerMargin(t *testing.T) { //nolint:paralleltest
 
 // The others have found that no price is due, so the restarted node observes alone.
 func TestRestartInQuietRoundBlamesNobody(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = 3*time.Minute, 5_000
@@ -443,7 +430,6 @@ func TestRestartInQuietRoundBlamesNobody(t *testing.T) { //nolint:paralleltest /
 }
 
 func TestOutlierOnSeveralPairsIsReportedForAll(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		q[3][0].Store(3150)
@@ -457,7 +443,6 @@ func TestOutlierOnSeveralPairsIsReportedForAll(t *testing.T) { //nolint:parallel
 
 // Nodes 0 and 1 find that no price is due, so only nodes 2 and 3 observe in a round's later attempts.
 func TestTieInQuietMarketBlamesNobody(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = 2*time.Minute, 5_000
@@ -474,7 +459,6 @@ func TestTieInQuietMarketBlamesNobody(t *testing.T) { //nolint:paralleltest // s
 
 // While node 1 is down, the two faulty nodes outnumber node 0.
 func TestTieClearsEarlierOutlier(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		n.StartAll()

@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // These tests check that a node trusts its own database over what other members claim.
@@ -46,7 +47,6 @@ func wantRowsWhenStored(n *simulation.Network, length time.Duration) {
 
 // All nodes are honest, but one doesn't have the new pair yet.
 func TestStoredEventsHaveRowsWhilePairsDiffer(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.FetchPriceInterval = 30 * time.Second
@@ -59,7 +59,6 @@ func TestStoredEventsHaveRowsWhilePairsDiffer(t *testing.T) { //nolint:parallelt
 
 // A faulty member claims that everything is stored already.
 func TestNodeIgnoresFalseClaimOfStoredPrices(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.FetchPriceInterval = 30 * time.Second
@@ -82,7 +81,6 @@ func TestNodeIgnoresFalseClaimOfStoredPrices(t *testing.T) { //nolint:parallelte
 
 // A non-member's database was restored from a member's dump, so the members claim to be writing to it.
 func TestDatabaseRestoredFromDumpKeepsGettingRows(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.FetchPriceInterval = 30 * time.Second
@@ -105,7 +103,6 @@ func TestDatabaseRestoredFromDumpKeepsGettingRows(t *testing.T) { //nolint:paral
 // tie outvotes nodes 0 and 1, so no node writes. Node 3 also tries to renew the one-hour grace period, which would
 // keep the backlog check from failing.
 func TestRosterGracePeriodCannotBeRenewed(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		before := change{members: 4, quorum: 3}.roster(n, time.Time{}) + "0x00000000000000000000000000000000000000aa"

@@ -1,3 +1,5 @@
+//go:build slow
+
 // Package faults_test simulates networks of complete nodes under faults, in virtual time.
 package faults_test
 
@@ -12,13 +14,11 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // fault is a scenario, and a row of the table that scripts/simulate.sh prints.
 type fault struct {
 	name   string
-	quick  bool // runs without the build tag slow too
 	pairs  int
 	quorum int                                    // 0 means more than two thirds
 	others simulation.Behaviour                   // applies to just under a third of the nodes
@@ -30,18 +30,18 @@ type fault struct {
 
 func faults() []fault {
 	return []fault{
-		{name: "no faults", quick: true, messages: map[int]int{4: 7}},
+		{name: "no faults", messages: map[int]int{4: 7}},
 		{name: "quorum 3, 1 pair", quorum: 3, messages: map[int]int{4: 7, 16: 20}},
 		{name: "quorum 3, 100 pairs", pairs: 100, quorum: 3, messages: map[int]int{4: 7, 16: 20}},
 		{name: "a third dead", others: simulation.Dead},
 		{name: "a third silent after observing", others: simulation.Silent},
-		{name: "a third two-faced", quick: true, others: simulation.TwoFaced},
+		{name: "a third two-faced", others: simulation.TwoFaced},
 		{name: "each node missing a different pair", pairs: 20, setup: omitOnePairPerNode},
 		{name: "5% of packets lost", setup: func(n *simulation.Network) { n.Links.Lose(0.05) }},
 		{name: "cut in half for 10 s", during: cut(10 * time.Second)},
-		{name: "cut in half for 60 s", quick: true, during: cut(time.Minute)},
+		{name: "cut in half for 60 s", during: cut(time.Minute)},
 		{name: "cut in half for 5 min", during: cut(5 * time.Minute)},
-		{name: "all restarted", quick: true, during: restart},
+		{name: "all restarted", during: restart},
 		{name: "threshold, a third two-faced", others: simulation.TwoFaced, setup: useThreshold},
 		{name: "threshold, cut in half for 60 s", setup: useThreshold, during: cut(time.Minute)},
 		{name: "threshold, all restarted", setup: useThreshold, during: restart},
@@ -94,9 +94,6 @@ func TestEveryRoundGetsPricesUnderFaults(t *testing.T) { //nolint:paralleltest /
 				continue // the case has no message limit for this size
 			}
 			t.Run(fmt.Sprint(strings.ReplaceAll(f.name, " ", "_"), "-", size.nodes), func(t *testing.T) {
-				if !f.quick {
-					skip.UnlessSlow(t)
-				}
 				simulation.Run(t, size.nodes, func(n *simulation.Network) { f.run(n, size.rounds) })
 			})
 		}

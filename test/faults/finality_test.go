@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // settlement is a network whose price moves only when a test says so. Each member has its own database, so it learns
@@ -130,9 +131,6 @@ func TestPriceIsNotFinalWhileOneMemberMayHaveAnother(t *testing.T) { //nolint:pa
 		"crashed":   (*settlement).crash,
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name != "running" {
-				skip.UnlessSlow(t)
-			}
 			simulation.Run(t, 4, func(n *simulation.Network) {
 				s := newSettlement(n)
 				n.Nodes[0].Late.Store(true)
@@ -188,7 +186,6 @@ func TestQuietRoundsBecomeFinalWithOneOfFourDown(t *testing.T) { //nolint:parall
 
 // Once the members have compared their journals, it no longer matters what they signed before a power failure.
 func TestPastCrashesDoNotBlockFinalAnswers(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		s := newSettlement(n)
 		for _, member := range n.Nodes {
@@ -204,7 +201,6 @@ func TestPastCrashesDoNotBlockFinalAnswers(t *testing.T) { //nolint:paralleltest
 // A fault begins at each moment of a round's signing. The members that got the certificate then stay away for as long
 // as the others need to make up their minds, which is the worst case.
 func TestFinalPriceNeverChanges(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	const signing = 300 * time.Millisecond // by then, nearly every round has its certificate
 	networks, seeds, step := finalityTrials()
 	for _, network := range networks { //nolint:paralleltest // as above

@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -9,7 +11,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // startQuickRounds starts a network with one-second rounds, lets it settle, and waits for a round to begin.
@@ -47,7 +48,6 @@ func duplicates(n *simulation.Network) (sum int) {
 // Nodes skip forwarding only if all peers are members that are directly connected to each other, and rounds don't
 // stall. Forwarding shows up as duplicate messages.
 func TestMessagesAreForwardedOnlyWhenUseful(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	near := func(n *simulation.Network) { n.Links.Near() }
 	for name, c := range map[string]struct { //nolint:paralleltest // as above
 		setup  func(n *simulation.Network)
@@ -84,7 +84,6 @@ func TestMessagesAreForwardedOnlyWhenUseful(t *testing.T) { //nolint:paralleltes
 // Connections silently drop all traffic while no node forwards messages. Each round must still get its certificate,
 // and every node must have it just after the round ends.
 func TestRoundsSurviveSilentCutsWithoutForwarding(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for name, cut := range map[string]func(from, to int) bool{ //nolint:paralleltest // as above
 		"one connection": func(from, to int) bool { return from+to == 1 },
 		"one direction":  func(from, to int) bool { return from == 0 && to == 1 },

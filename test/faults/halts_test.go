@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -19,7 +21,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // markets is an API that tells each node whether a market is open, closed or down, or gives it an old price. The
@@ -107,7 +108,6 @@ func wantHalted(n *simulation.Network, member *simulation.Node, want bool) {
 }
 
 func TestHaltBlamesNobodyAndHidesNoOtherOutage(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		self := n.Nodes[0]
 		api.set("ACME", "closed", 0, 1, 2, 3)
@@ -157,7 +157,6 @@ func TestHaltOnOneNodeIsAWarning(t *testing.T) { //nolint:paralleltest // see si
 
 // A source gets eight requests per attempt, so twelve pairs take both attempts of a round.
 func TestHaltOfMorePairsThanFitInOneAttempt(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		self := n.Nodes[0]
 		api.setAll(n, "closed")
@@ -179,7 +178,6 @@ func TestHaltOfMorePairsThanFitInOneAttempt(t *testing.T) { //nolint:paralleltes
 
 // The journal and the database must each be enough: the database may be down, and a halt can outlast GP_ARCHIVE.
 func TestRestartDoesNotExtendMaxHalt(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for name, fromDatabase := range map[string]bool{"journal": false, "database": true} { //nolint:paralleltest // as above
 		t.Run(name, func(t *testing.T) {
 			runWithMarkets(t, func(n *simulation.Network, api *markets) {
@@ -216,7 +214,6 @@ func deleteJournals(n *simulation.Network) {
 
 // A relay that still reads from the former member must not be told forever that the pair is halted.
 func TestMemberThatLeavesDuringAHaltSeesItEnd(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		for _, state := range []string{"closed", "open"} {
 			api.setAll(n, state)

@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -16,7 +18,6 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // The bounds in docs/reference/checks.md, for 15 s rounds, a 5 s settle period and 5 s flush windows.
@@ -30,7 +31,6 @@ const (
 // TestHealthMatchesOutcome injects random faults that overlap, flap and repeat. It compares each node's checks
 // with what was really signed and stored, in both directions, and its views of two pairs with each other.
 func TestHealthMatchesOutcome(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	seeds, episodes := healthEpisodes()
 	var total verdicts
 	for seed := range seeds { //nolint:paralleltest // as above

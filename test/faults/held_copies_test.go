@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -15,7 +17,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/members"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // These tests break a network across regions while its nodes hold their copies (section 5).
@@ -72,7 +73,6 @@ func suddenCuts() map[string]func(from, to int) bool {
 }
 
 func TestEveryNodeGetsPricesPromptlyAfterSilentCuts(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for name, c := range map[string]struct { //nolint:paralleltest // as above
 		setup  func(*simulation.Network)
 		within time.Duration
@@ -110,7 +110,6 @@ func TestEveryNodeGetsPricesPromptlyAfterSilentCuts(t *testing.T) { //nolint:par
 
 // The proposer waits for the observation of the node that is cut off, so that node's first request comes too early.
 func TestEveryNodeGetsPricesPromptlyAfterCutInLaterAttempt(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for cutOff := range 4 {
 		simulation.Run(t, 4, func(n *simulation.Network) {
 			var sourcesDown atomic.Bool
@@ -140,7 +139,6 @@ func TestEveryNodeGetsPricesPromptlyAfterCutInLaterAttempt(t *testing.T) { //nol
 
 // Neither rounds nor status heartbeats need copies, even if the members' clocks and sources aren't perfect.
 func TestHealthyNetworkSendsNoCopies(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for name, setup := range map[string]func(*simulation.Network){ //nolint:paralleltest // as above
 		"15-second rounds": nil,
 		"10-minute rounds": func(n *simulation.Network) { n.Settings.FetchPriceInterval = 10 * time.Minute },
@@ -170,7 +168,6 @@ func TestHealthyNetworkSendsNoCopies(t *testing.T) { //nolint:paralleltest // se
 
 // No certificate can tell a node that a round is quiet, so it needs the observations.
 func TestQuietRoundsAndMovesReachEveryNodeAfterSilentCuts(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for name, cut := range suddenCuts() { //nolint:paralleltest // as above
 		for _, quietRounds := range []int{0, 1} {
 			t.Run(fmt.Sprint(name, "-", quietRounds), func(t *testing.T) {
@@ -207,7 +204,6 @@ func wantObservations(n *simulation.Network, round consensus.Round) {
 
 // A node must be able to do without a member that tells everyone that it is well connected.
 func TestWithholdingOrLyingMemberDelaysNobodyForLong(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for name, isConnected := range map[string]bool{"withholds": true, "lies": false} { //nolint:paralleltest // as above
 		t.Run(name, func(t *testing.T) {
 			simulation.Run(t, 4, func(n *simulation.Network) {
@@ -225,7 +221,6 @@ func TestWithholdingOrLyingMemberDelaysNobodyForLong(t *testing.T) { //nolint:pa
 
 // Nodes forward everything while a joining member is connected, and hold copies again once all have the new roster.
 func TestCopiesAreHeldBeforeAndAfterRosterChange(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		c := replacement()
 		c.start(n)
@@ -247,7 +242,6 @@ func TestCopiesAreHeldBeforeAndAfterRosterChange(t *testing.T) { //nolint:parall
 
 // The two ends of a dead connection miss each other's status heartbeats, until they tell the others to forward them.
 func TestSilentCutRaisesNoAlarm(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for offset := time.Duration(0); offset < 15*time.Second; offset += 4 * time.Second {
 		t.Run(offset.String(), func(t *testing.T) {
 			simulation.Run(t, 4, func(n *simulation.Network) {
@@ -269,7 +263,6 @@ func TestSilentCutRaisesNoAlarm(t *testing.T) { //nolint:paralleltest // see sim
 
 // Forwarded status heartbeats must not convince the ends of a dead connection that they need no more copies.
 func TestCopiesAreForwardedUntilDeadConnectionCloses(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Links.Near()
 		startHolding(n, func(n *simulation.Network) { n.Settings.FetchPriceInterval = 3 * time.Second })
@@ -281,7 +274,6 @@ func TestCopiesAreForwardedUntilDeadConnectionCloses(t *testing.T) { //nolint:pa
 
 // If the sources respond at the fetch deadline, a stall would use up the rest of a short round.
 func TestLateObservationsAreNotHeld(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		for _, member := range n.Nodes {
 			member.Late.Store(true)
@@ -302,7 +294,6 @@ func TestLateObservationsAreNotHeld(t *testing.T) { //nolint:paralleltest // see
 
 // A status heartbeat that waits in a dead connection isn't overtaken by a copy, so it arrives with an old timestamp.
 func TestShortOutageIsNotMistakenForWrongClock(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for offset := time.Duration(0); offset < 15*time.Second; offset += 3 * time.Second {
 		t.Run(offset.String(), func(t *testing.T) {
 			simulation.Run(t, 4, func(n *simulation.Network) {
@@ -324,7 +315,6 @@ func TestShortOutageIsNotMistakenForWrongClock(t *testing.T) { //nolint:parallel
 // Both copies of a key change what they hear. The extra status heartbeats must neither put off the regular ones, nor
 // keep them from being forwarded.
 func TestEveryNodeFindsDuplicateKeyPromptly(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	var total time.Duration
 	const trials = 5
 	for trial := range trials {

@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func restartWithInterval(n *simulation.Network, interval time.Duration, members ...*simulation.Node) {
@@ -56,7 +57,6 @@ func wantStoredAndExplained(n *simulation.Network, member *simulation.Node, want
 // One member is offline during the changes, and another loses its data afterward. Each has its own database, so it
 // can only store what it has fetched.
 func TestCatchUpAcrossIntervalChanges(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for _, intervals := range [][]time.Duration{ //nolint:paralleltest // as above
 		{20 * time.Second, 10 * time.Minute}, // the last short rounds begin after the current long one
 		{time.Minute, 25 * time.Second},      // the second attempt no longer exists
@@ -95,7 +95,6 @@ func TestCatchUpAcrossIntervalChanges(t *testing.T) { //nolint:paralleltest // s
 // A catch-up request for rounds of 599 s and 600 s needs a bit for every second. With 200 pairs, one request then
 // covers only 42 minutes.
 func TestCatchUpSpansSeveralRequests(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.SetPairs(200)
@@ -118,7 +117,6 @@ func TestCatchUpSpansSeveralRequests(t *testing.T) { //nolint:paralleltest // se
 // TestPendingPricesSurviveLongerInterval restarts the nodes in the middle of what is now one long round. The short
 // rounds in their journals began after it, but aren't in the future.
 func TestPendingPricesSurviveLongerInterval(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		var roster string

@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/members"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // These tests compare the safety margin with what happens when a member really stops.
@@ -224,7 +225,6 @@ func (d *drill) isSigned(round consensus.Round) bool {
 
 // The seeds go through every fault alone, and then add a random second one.
 func TestSafetyMarginKeepsItsPromise(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	all, stops := marginFaults(), 0
 	for _, seed := range marginSeeds() { //nolint:paralleltest // as above
 		random := rand.New(rand.NewPCG(uint64(seed), 5))
@@ -248,7 +248,6 @@ func TestSafetyMarginKeepsItsPromise(t *testing.T) { //nolint:paralleltest // se
 
 // None of these faults keeps a member from signing.
 func TestHarmlessFaultsKeepTheFullMargin(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	harmless := "one link down, database down, slightly high, clock 4s behind, wide tolerance, threshold, longer flush"
 	inject := func(d *drill) {
 		for i, f := range marginFaults() {
@@ -276,7 +275,6 @@ func wantMarginOnAll(n *simulation.Network, nodes []*simulation.Node, want int) 
 
 // Node 2 has no connection to node 3, so it has to learn from the others that node 3 has stopped.
 func TestMarginDropsSoonAfterAShutdown(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Settings.FetchPriceInterval = 10 * time.Minute
@@ -293,7 +291,6 @@ func TestMarginDropsSoonAfterAShutdown(t *testing.T) { //nolint:paralleltest // 
 }
 
 func TestOnlyHubIsReportedUntilThereIsASecond(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	runDrill(t, 4, 3, func(d *drill) { d.makeHub(d.members[1]) }, func(d *drill) {
 		hub := d.members[1].Signer().Short()
 		wantMargin(d.Network, 1, "unless "+hub)
@@ -308,7 +305,6 @@ func TestOnlyHubIsReportedUntilThereIsASecond(t *testing.T) { //nolint:parallelt
 
 // The replacement for node 3 isn't running yet.
 func TestMarginAllowsForAnImminentRosterChange(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		newQuotes(n)
 		n.Settings.FetchPriceInterval = 10 * time.Minute

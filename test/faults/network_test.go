@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -10,7 +12,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // The nodes share a database, and only one of them writes each batch.
@@ -41,9 +42,6 @@ func TestEachFlushCostsOneInsertAndOneSelectPerNode(t *testing.T) { //nolint:par
 func TestRandomFaultsLoseNoSignedPrice(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	for seed := range seeds() { //nolint:paralleltest // as above
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			if seed > 0 {
-				skip.UnlessSlow(t)
-			}
 			simulation.Run(t, 5, func(n *simulation.Network) {
 				random := rand.New(rand.NewPCG(seed, 3))
 				n.SetPairs(3)
@@ -112,7 +110,6 @@ func TestPriceWithoutQuorumIsNeverStored(t *testing.T) { //nolint:paralleltest /
 // In every round, the network splits into two halves that each have a quorum and can reach the database. The audit
 // fails if a round has two rows.
 func TestSplitQuorumsStoreOneRowPerRound(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.MinimumSignerCount = 2

@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -16,7 +18,6 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/test/oldjournal"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func journalPath(n *simulation.Network, member *simulation.Node) string {
@@ -35,7 +36,6 @@ func allocations(f func()) float64 {
 
 // The nodes have a roster file and a feeds file, and restart with a pair that has no certificate yet.
 func TestWorkDoesNotGrowWithTheJournal(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	feeds := filepath.Join(t.TempDir(), "feeds.yaml")
 	const text = `sources: {api: {url: "http://127.0.0.1/{BASE}", price: $.price}}` // never queried
 	if err := os.WriteFile(feeds, []byte(text), 0o600); err != nil {
@@ -90,7 +90,6 @@ func wantCertificates(n *simulation.Network, member *simulation.Node, count int,
 }
 
 func TestReturningNodeFetchesItsWholeAbsenceAtOnce(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		signBriefly(n, n.Nodes...)
@@ -103,7 +102,6 @@ func TestReturningNodeFetchesItsWholeAbsenceAtOnce(t *testing.T) { //nolint:para
 
 // The node keeps syncing with the other node on its side of the partition, which is missing the same rounds.
 func TestPartitionedNodeFetchesItsWholeAbsenceAtOnce(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 5, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.MinimumSignerCount = 3
@@ -129,7 +127,6 @@ func TestPartitionedNodeFetchesItsWholeAbsenceAtOnce(t *testing.T) { //nolint:pa
 // Nothing tells the node that it has lost these certificates. The newer one is over 1,200 rounds old. Finding it makes the
 // node compare the whole day, instead of taking a minute for each page.
 func TestCatchUpRepairsGapsBehindNewerRounds(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		older := signBriefly(n, n.Nodes...)
@@ -152,7 +149,6 @@ func TestCatchUpRepairsGapsBehindNewerRounds(t *testing.T) { //nolint:parallelte
 
 // The others signed the pair 1,200 rounds ago, and won't again until the heartbeat. The node's own journal is up to date.
 func TestNodeFetchesLastPriceOfAddedQuietPairAtOnce(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
 		n.Settings.DeviationThreshold, n.Settings.Heartbeat = 10_000, 2*time.Hour

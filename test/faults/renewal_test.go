@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -14,7 +16,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // powerCycle crashes some members, and starts them again.
@@ -116,9 +117,6 @@ func TestNewTradesBecomeFinalAfterUncleanStarts(t *testing.T) { //nolint:paralle
 		}, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name != "three crash" {
-				skip.UnlessSlow(t)
-			}
 			simulation.Run(t, 4, func(n *simulation.Network) {
 				n.Nodes[3].Behaviour = simulation.Dead
 				s := newSettlement(n, useTwentyPairs)
@@ -135,7 +133,6 @@ func TestNewTradesBecomeFinalAfterUncleanStarts(t *testing.T) { //nolint:paralle
 // Only a price from the round of the restart helps a trade in that round, so a member that found the price quiet in the
 // first attempt has to observe again.
 func TestTradeBecomesFinalInLongRoundOfRestart(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	crash := func(count int) func(*settlement) {
 		return func(s *settlement) {
 			for _, member := range s.Nodes[:count] {
@@ -197,7 +194,6 @@ func TestFirstStartsAndCleanRestartsCostNoPrice(t *testing.T) { //nolint:paralle
 
 // The extra price can't wait until a member is down, because it would come too late for the trades in that round.
 func TestTradeBecomesFinalIfMemberGoesDownLater(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		s := newSettlement(n, useDefaultRounds)
 		s.passRounds(1)
@@ -215,7 +211,6 @@ func TestTradeBecomesFinalIfMemberGoesDownLater(t *testing.T) { //nolint:paralle
 
 // The other members find the price quiet. The one that crashed must agree while it can't propose another.
 func TestMemberWithoutPricesExpectsNoExtraPrice(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		s, member := &settlement{Network: n}, n.Nodes[0]
 		api.set("ACME", "down", 0)
@@ -235,7 +230,6 @@ func useHalfPercent(n *simulation.Network) { n.Settings.DeviationThreshold = 5_0
 
 // A halted pair gets its extra price when its market opens.
 func TestExtraPriceRaisesNoWarning(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for _, crashed := range []int{1, 4} { //nolint:paralleltest // as above
 		t.Run(fmt.Sprint(crashed, " crash"), func(t *testing.T) {
 			runWithMarkets(t, func(n *simulation.Network, api *markets) {
@@ -256,7 +250,6 @@ func TestExtraPriceRaisesNoWarning(t *testing.T) { //nolint:paralleltest // see 
 
 // Node 3 may have a price from before the crash, which no later price rules out.
 func TestEarlierTradeStaysOpenUntilMemberReturnsOrLeaves(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	plainList := func(*simulation.Network) {}
 	rosterFile := func(n *simulation.Network) { distributeRoster(n, "") }
 	for name, c := range map[string]struct { //nolint:paralleltest // as above
@@ -308,7 +301,6 @@ func distributeRoster(n *simulation.Network, attributes string) {
 
 // In a short round, only the first few members get a turn, so the one that crashed may have to wait for several rounds.
 func TestMemberWithoutTurnMissesNoRound(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 7, func(n *simulation.Network) {
 		s := newSettlement(n, func(n *simulation.Network) { n.Settings.FetchPriceInterval = 3 * time.Second })
 		for _, member := range n.Nodes {

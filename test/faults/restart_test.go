@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -13,7 +15,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // These tests restart nodes in the middle of a long round that is already signed, as a rollout does.
@@ -31,7 +32,6 @@ func becomesReady(member *simulation.Node, limit time.Duration) bool {
 }
 
 func TestRestartedNodeIsReadyOnlyIfItGetsPrices(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		member := n.Nodes[3]
 		for _, test := range []struct {
@@ -72,7 +72,6 @@ func TestRestartedNodeIsReadyOnlyIfItGetsPrices(t *testing.T) { //nolint:paralle
 
 // ACME-USD is the only pair that the round still needs, so fetching just that one would prove nothing.
 func TestPairWithoutPriceNeitherBlocksNorExcusesARestart(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		api.set("ACME", "down", 0, 1, 2, 3)
 		n.NextRound()
@@ -90,7 +89,6 @@ func TestPairWithoutPriceNeitherBlocksNorExcusesARestart(t *testing.T) { //nolin
 }
 
 func TestGoodRollingRestartRaisesNoWarning(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		for _, state := range []string{"open", "closed"} {
 			api.setAll(n, state)
@@ -112,7 +110,6 @@ func TestGoodRollingRestartRaisesNoWarning(t *testing.T) { //nolint:paralleltest
 // A starting node requests the current round, and begins to catch up at the syncer's next poll. If the two overlap,
 // they need the same peers.
 func TestCatchUpBeginsPromptlyAfterRestart(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	const step = 100 * time.Millisecond
 	for lead := step; lead <= 1500*time.Millisecond; lead += step {
 		t.Run(fmt.Sprint(lead, " before a poll"), func(t *testing.T) {
@@ -140,7 +137,6 @@ func TestCatchUpBeginsPromptlyAfterRestart(t *testing.T) { //nolint:paralleltest
 }
 
 func TestOldResponsePassesOnlyInSignedRound(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	runWithMarkets(t, func(n *simulation.Network, api *markets) {
 		member := n.Nodes[3]
 		api.setAll(n, "old")
@@ -177,7 +173,6 @@ func TestOldResponsePassesOnlyInSignedRound(t *testing.T) { //nolint:paralleltes
 
 // In a quiet round, a restarted node doesn't know that the others need no price from it.
 func TestRestartsAroundAMoveDoNotSplitReusedPrices(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	path := filepath.Join(t.TempDir(), "feeds.yaml")
 	if err := os.WriteFile(path, []byte(`sources: {fund: {url: "http://fund.test/{BASE}", price: $, refresh: 1h}}`), 0o600); err != nil {
 		t.Fatal(err)

@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // change describes a roster change. Nodes are identified by their numbers.
@@ -101,9 +102,6 @@ func TestRosterChangeLosesNoRound(t *testing.T) { //nolint:paralleltest // see s
 	for _, c := range changesToTry() { //nolint:paralleltest // as above
 		for name, run := range faults {
 			t.Run(c.name+", "+name, func(t *testing.T) {
-				if name != "one down" {
-					skip.UnlessSlow(t)
-				}
 				simulation.Run(t, 5, func(n *simulation.Network) {
 					c.start(n)
 					first := n.NextRound()

@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -11,7 +13,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // The test replays recorded prices with a threshold of 0.5%. The newest row must stay within that threshold of the
@@ -74,7 +75,6 @@ func replayMarket(n *simulation.Network, interval time.Duration) {
 // After all nodes restart, they must know each pair's last price, however many certificates followed it. Otherwise
 // they would sign an unchanged price again.
 func TestRestartRemembersLastPriceOfEveryPair(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		const pairs = 36 // more than one page of certificates from the journal
 		n.Log = slog.LevelError

@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -10,11 +12,9 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/crises"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 func TestToleratedOutlierIsNamedButCountsTowardTheMargin(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		n.Settings.QuorumTolerance = 200_000
@@ -50,7 +50,6 @@ func TestToleratedOutlierIsNamedButCountsTowardTheMargin(t *testing.T) { //nolin
 // The nodes are too far apart on ETH-USD. Those that haven't restarted yet ignore every report that includes it,
 // which must not cost BTC-USD a round.
 func TestRollingRestartAdoptsAQuorumTolerance(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		q := newQuotes(n)
 		for i := range n.Nodes {
@@ -87,7 +86,6 @@ func TestRollingRestartAdoptsAQuorumTolerance(t *testing.T) { //nolint:parallelt
 }
 
 func TestMarginReliesOnAToleranceOnlyAmongMembersThatShareIt(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for _, test := range []struct {
 		percents [4]uint64 // each member's tolerance
 		prices   [4]int64
@@ -115,7 +113,6 @@ func TestMarginReliesOnAToleranceOnlyAmongMembersThatShareIt(t *testing.T) { //n
 
 // The node never sees the other exchanges price the pair, as after a restart.
 func TestSourcesCheckReportsAThinPairUntilItRecovers(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	simulation.Run(t, 1, func(n *simulation.Network) {
 		n.Settings.Sources = strings.Fields("kraken bitstamp cryptocom bitfinex binance:USDT")
 		n.Settings.PriceRule, n.Settings.MedianTolerance = source.Median, 350_000

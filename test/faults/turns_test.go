@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -7,13 +9,11 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/test/simulation"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // A faulty member with the first turn may delay a round, but must not make the other nodes give up their
 // turns. Busy nodes forward nothing, so each of them sees only the report that was meant for it.
 func TestStallingProposerCostsNoRound(t *testing.T) { //nolint:paralleltest // see simulation.Run
-	skip.UnlessSlow(t)
 	for name, c := range map[string]struct{ interval, work time.Duration }{ //nolint:paralleltest // as above
 		"idle":                 {30 * time.Second, 0},
 		"busy":                 {30 * time.Second, 4 * time.Second},

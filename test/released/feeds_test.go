@@ -19,7 +19,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // serveFeeds mocks the sources in the recorded feeds files, except the preset's, and returns its URL. It responds only
@@ -173,7 +172,6 @@ func checkPrices(t *testing.T, recorded []byte, dir string, settings []string) {
 func TestFeedsFileYieldsSamePrices(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
-		r.slowUnlessLatest(t)
 		names := []string{"feeds"}
 		if r.since(fourthRelease) {
 			names = append(names, "units", "halts")
@@ -187,7 +185,6 @@ func TestFeedsFileYieldsSamePrices(t *testing.T) {
 }
 
 func TestFeedsFileHaltsSamePairs(t *testing.T) {
-	skip.UnlessSlow(t)
 	t.Parallel()
 	forEachReleaseSince(t, fourthRelease, func(t *testing.T, r release) {
 		states := priceStates(t, currentProgram(t), r.path("halts"))

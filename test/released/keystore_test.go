@@ -13,7 +13,6 @@ import (
 func TestKeystoreKeepsAddressAndPeerID(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
-		r.slowUnlessLatest(t)
 		dir := r.copyOf(t, "keystore")
 		if err := os.Chmod(filepath.Join(dir, "keystore.json"), 0o600); err != nil {
 			t.Fatal(err)
@@ -27,8 +26,8 @@ func TestKeystoreKeepsAddressAndPeerID(t *testing.T) {
 // Release 294d75b encrypted with the undecoded bytes of a password file. Its keygen wrote these keystores for
 // anvil's first key. The password files aren't in testdata, because Git would convert their line endings.
 func TestKeystoreOpensWithUndecodedPassword(t *testing.T) {
-	skip.UnlessSlow(t)
 	t.Parallel()
+	skip.UnlessSlow(t)
 	const want = "0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266"
 	dir := release{commit: thirdRelease}.copyOf(t, "keystore")
 	for name, password := range map[string]string{

@@ -1,3 +1,5 @@
+//go:build slow
+
 package simulation_test
 
 import (

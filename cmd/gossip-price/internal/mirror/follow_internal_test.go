@@ -23,6 +23,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -147,6 +148,7 @@ func expectStored(t *testing.T, s *service, want int) {
 
 func TestRereadingIsLimitedWhateverTheHistory(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	const rowsPerPage, duration = 100, 25 * time.Second
 	// Each source sends the rounds at the ends of each gap. The last ten days of daily rounds look like gaps.
 	for interval, ends := range map[time.Duration]int{15 * time.Second: 2, 24 * time.Hour: 20} {
@@ -166,6 +168,7 @@ func TestRereadingIsLimitedWhateverTheHistory(t *testing.T) {
 
 func TestRestartFillsGapsAtOnce(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	network, rows := historyUntil(t, bubbleStart, 20*time.Minute, 400, 2)
 	for name, test := range map[string]struct {
 		has     []consensus.Row
@@ -200,6 +203,7 @@ func TestRestartFillsGapsAtOnce(t *testing.T) {
 // The first source withholds rows that only the second has. A round is larger than a page.
 func TestRescansFindRowsOfAnyAge(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	network, rows := historyUntil(t, bubbleStart.AddDate(-1, 0, 0), time.Minute, 20, 30)
 	partial := slices.Concat(rows[:45], rows[46:299], rows[300:560], rows[561:])
 	withholding, complete := newArchive(t, partial, 25, -1), newArchive(t, rows, 25, -1)
@@ -213,6 +217,7 @@ func TestRescansFindRowsOfAnyAge(t *testing.T) {
 // With a pause after each page, the new pair would take ten minutes.
 func TestRescansDoNotPauseWhileTheyFindRows(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	network, rows := historyUntil(t, bubbleStart.AddDate(0, 0, -3), time.Minute, 300, 2)
 	onePair := slices.DeleteFunc(slices.Clone(rows), func(row consensus.Row) bool { return row.Pair == rows[0].Pair })
 	a := newArchive(t, rows, 10, -1)
@@ -239,6 +244,7 @@ func TestFrequentRestartsStillCoverTheHistory(t *testing.T) {
 
 func TestFailingCopyIsReportedAndResumed(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	network, rows := historyUntil(t, bubbleStart.AddDate(0, 0, -3), time.Minute, 100, 20)
 	a := newArchive(t, rows, 100, len(rows)-1)
 	synctest.Test(t, func(t *testing.T) {
@@ -344,6 +350,7 @@ func TestFailingGapDoesNotBlockOthers(t *testing.T) {
 
 func TestBrokenOldPageWarnsUntilItIsRepaired(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	network, rows := historyUntil(t, bubbleStart.AddDate(0, 0, -3), time.Minute, 60, 1)
 	broken, healthy := newArchive(t, rows, 10, 30), newArchive(t, rows, 10, -1)
 	synctest.Test(t, func(t *testing.T) {
@@ -365,6 +372,7 @@ func TestBrokenOldPageWarnsUntilItIsRepaired(t *testing.T) {
 // Only the first of many sources has a recent row.
 func TestManySourcesDoNotSlowRescans(t *testing.T) {
 	t.Parallel()
+	skip.UnlessSlow(t)
 	network, rows := historyUntil(t, bubbleStart, time.Second, 20, 20)
 	partial := slices.Concat(rows[:150], rows[151:])
 	complete, empty := newArchive(t, rows, 100, -1), newArchive(t, nil, 100, -1)

@@ -1,16 +1,14 @@
-package read
+package main
 
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"path"
 	"strings"
 	"testing"
 
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/storetest"
@@ -48,22 +46,17 @@ func TestPricesAtIncludesPendingPrices(t *testing.T) {
 		}
 	}))
 	defer node.Close()
-	run := func(args string) (string, error) {
-		var out strings.Builder
-		command := PricesCommand(&cli.Env{Stdout: &out, Stderr: io.Discard})
-		command.SilenceUsage, command.SilenceErrors = true, true
-		command.SetArgs(strings.Fields(fmt.Sprint("--json --at ", round+1, " --url ", node.URL, args)))
-		err := command.ExecuteContext(t.Context())
-		return out.String(), err
+	pricesAt := func(args string) []string {
+		return strings.Fields(fmt.Sprint("prices --json --at ", round+1, " --url ", node.URL, args))
 	}
 	for args, want := range map[string]consensus.Row{
 		"/none": pending, "/rounds": pending, "/pairs": pending, "/none --pair ETH-USD": pending, "/none --pair BTC-USD": stored,
 	} {
-		if out, err := run(args); err != nil || strings.Count(out, "\n") != 1 || !strings.Contains(out, want.ID.String()) {
-			t.Errorf("%s: printed %s (error: %v), want only %s", args, out, err, want.ID)
+		if out := expect(t, 0, want.ID.String(), "", "", pricesAt(args)...); strings.Count(out, "\n") != 1 {
+			t.Errorf("%s: printed %s, want only %s", args, out, want.ID)
 		}
 	}
-	if out, err := run("/latest"); out != "" || !strings.Contains(fmt.Sprint(err), "HTTP 502") {
-		t.Errorf("without pending prices: printed %s (error: %v), want only an error that names the status", out, err)
+	if out := expect(t, exitFailure, "", "HTTP 502", "", pricesAt("/latest")...); out != "" {
+		t.Errorf("without pending prices: printed %s, want only an error that names the status", out)
 	}
 }
