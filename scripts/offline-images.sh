@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds substitutes for the base images from Debian packages, for machines without access to an image registry.
 # usage: scripts/offline-images.sh >> .env    then run docker-compose as usual, from any terminal
+#        scripts/offline-images.sh postgres   only the Postgres image
 #
 # It prints the settings that select the substitutes to stdout, and progress to stderr. Packages come from this
 # machine's apt sources. Existing images are reused; remove them with docker rmi to force a rebuild.
@@ -105,9 +106,12 @@ starts_without_root() {
 main() {
   docker info >/dev/null 2>&1 || die "cannot connect to the Docker engine"
   need mmdebstrap mmdebstrap
-  exists "$GO_NAME" || golang_image
+  if [ "${1:-}" != postgres ]; then
+    exists "$GO_NAME" || golang_image
+    echo "GO_IMAGE=$GO_NAME"
+  fi
   { exists "$POSTGRES_NAME" && starts_without_root "$POSTGRES_NAME"; } || postgres_image
-  printf '%s\n' "GO_IMAGE=$GO_NAME" "POSTGRES_IMAGE=$POSTGRES_NAME"
+  echo "POSTGRES_IMAGE=$POSTGRES_NAME"
 }
 
-main
+main "$@"
