@@ -33,7 +33,7 @@ func (e *Engine) withoutOversized(t *attempt, all []*Observation, pairs []price.
 
 // oversized returns other nodes' oversized observations, longest first.
 func (e *Engine) oversized(observations []*Observation) []*Observation {
-	// Rule 4.9: the limit is twice the size expected for this node's pairs, plus 1 KiB.
+	// The limit is twice the size expected for this node's pairs, plus 1 KiB.
 	limit := 2*e.policy.pricesSize() + 1<<10
 	var long []*Observation
 	for _, o := range observations {

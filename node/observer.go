@@ -89,7 +89,7 @@ func (o *observer) Run(ctx context.Context) {
 	}
 }
 
-// waitForPeers blocks until quorum - 1 peers are on the topic, or until the next attempt begins (rule 4.1).
+// waitForPeers blocks until quorum - 1 peers are on the topic, or until the next attempt begins.
 func (o *observer) waitForPeers(ctx context.Context) {
 	first, began, hasTested := o.currentAttempt(), time.Now(), false
 	for len(o.link.TopicPeers()) < o.policy.In(first.Round).Quorum-1 && o.currentAttempt() == first {

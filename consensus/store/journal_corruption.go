@@ -156,7 +156,7 @@ func (j *Journal) quarantine(corruption error) error {
 		}
 	}
 	j.unreturned = nil // lost with the file; KeepByRound returns them if they are added again
-	j.log.Warn("journal is corrupt, rebuilding it from peers; check the disk",
+	j.log.Warn("journal is corrupt, rebuilding it from peers; check the disk, and then delete the damaged file",
 		"err", corruption, "damaged", newPath)
 	return nil
 }

@@ -105,7 +105,7 @@ func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error
 func newMark(o Outcome, now time.Time) mark {
 	m := mark{Reason: o.Refused}
 	if o.Refused != "" {
-		// Rejected rows are retried every hour (rule 8.6). Round(0) strips the monotonic reading, so the cached
+		// Rejected rows are retried every hour. Round(0) strips the monotonic reading, so the cached
 		// and the on-disk value both follow the wall clock.
 		m.Retry = now.Add(retryPeriod).Round(0)
 	}

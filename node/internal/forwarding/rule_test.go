@@ -19,7 +19,7 @@ const (
 	round = consensus.Round(1_800_000_000)
 )
 
-// The delays of rules 5.3 and 5.4. They are repeated here, so that a change to the rule's own constants fails a test.
+// The delays are repeated here, so that a change to the rule's own constants fails a test.
 const (
 	waitForQuorum      = stage * 3 / 4 // from the node's observation to the stall
 	waitForCertificate = 2 * stage     // from a quorum of observations to the stall

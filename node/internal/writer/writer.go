@@ -70,7 +70,7 @@ func (w *Writer) Run(ctx context.Context) {
 	}
 	w.recordResult(ctx, err)
 	flushed := w.currentWindow()
-	// Rule 8.2: a node writes nothing in its first 5 s. Otherwise nodes that start together would all write.
+	// A node writes nothing in its first 5 s. Otherwise nodes that start together would all write.
 	if !global.Wait(ctx, startDelay) {
 		return
 	}
