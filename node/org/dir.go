@@ -38,6 +38,7 @@ type orgDir struct {
 	files    map[string]string // contents by file name
 	network  string
 	interval time.Duration
+	quorum   int // GP_MINIMUMSIGNERCOUNT; 0 if it is unset
 	roster   rosterText
 }
 
@@ -78,6 +79,7 @@ func readDir(dir string, now time.Time, others ...string) (*orgDir, error) {
 		files:    files,
 		network:  cmp.Or(settings["GP_NETWORK"], defaults.Network),
 		interval: interval,
+		quorum:   quorum,
 		roster:   parsed,
 	}
 	return d, errors.Join(d.checkList(now), d.checkMountedRoster(dir))
@@ -190,6 +192,10 @@ func ReadNetwork(dir string, now time.Time) (Network, error) {
 	d, err := readDir(dir, now, mountedRoster)
 	if err != nil {
 		return Network{}, fmt.Errorf("read organization: %w", err)
+	}
+	if err := d.roster.CheckOverride(d.quorum); err != nil {
+		return Network{}, fmt.Errorf("read organization: %s: GP_MINIMUMSIGNERCOUNT=%d: %w: remove the setting, or run "+
+			"'gossip-price org change --quorum %[2]d'", networkFile, d.quorum, err)
 	}
 	heartbeat, err := d.heartbeat()
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/org"
+	"github.com/gossip-price/gossip-price/test/message"
 )
 
 func TestNewCreatesFilesWithPrivateModes(t *testing.T) {
@@ -327,4 +328,21 @@ func secretsOf(t *testing.T, files map[string]string) (found []string) {
 		t.Fatalf("found %d secrets, want 17", len(found))
 	}
 	return found
+}
+
+// A contract must not get a lower quorum than the one that the operator has stated.
+func TestReadNetworkRejectsAQuorumThatTheRosterOverrides(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 4).Dir
+	replace(t, dir, "network.env", "GP_MINIMUMSIGNERCOUNT=3", "GP_MINIMUMSIGNERCOUNT=4")
+	const want = "GP_MINIMUMSIGNERCOUNT=4…quorum of 3…org change --quorum 4"
+	if _, err := org.ReadNetwork(dir, morning()); err == nil || !message.Mentions(err.Error(), want) {
+		t.Errorf("ReadNetwork = %v, want an error that mentions %s", err, want)
+	}
+	if _, err := org.Change(org.ChangeOptions{Dir: dir, Quorum: 4}, morning()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := org.ReadNetwork(dir, morning()); err != nil {
+		t.Errorf("after the remedy, ReadNetwork = %v, want no error", err)
+	}
 }
