@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -298,6 +299,25 @@ func TestV1ContractFailsReadinessAndNamesTheUpgradeStep(t *testing.T) {
 		r := w.start()
 		w.wait(2 * time.Second)
 		r.expectNotReady("at once", `"Replace a v1 contract" in CHANGELOG.md`)
+	})
+}
+
+// A provider may report a revert that didn't happen.
+func TestRevertedTermsCallIsNotBlamedOnAV1Contract(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		terms := hexutil.Encode(crypto.Keccak256([]byte("terms()"))[:4])
+		r := w.startWithRPC(on("eth_call", func(c *call) rpcResponse {
+			if strings.Contains(fmt.Sprintf("%s", c.Params), terms) {
+				return reject("execution reverted")(c)
+			}
+			return c.pass()
+		}))
+		w.wait(settle)
+		r.expectNotReady("while the call reverts", "call terms()")
+		if checks := fmt.Sprint(r.Checks()); strings.Contains(checks, "v1") {
+			t.Errorf("got the checks %s, want no mention of a v1 contract", checks)
+		}
 	})
 }
 
