@@ -29,7 +29,7 @@ func checkDecimals(decimals string) error {
 	case "", signedDecimals:
 		return nil
 	case "18":
-		return fmt.Errorf("%w: --decimals 18 is no longer supported; omit the flag, or use --decimals signed "+
+		return fmt.Errorf("%w: --decimals 18 is not supported; omit the flag, or use --decimals signed "+
 			"(see \"Drop `migrate --decimals 18`\" in CHANGELOG.md)", global.ErrUsage)
 	default:
 		return fmt.Errorf("%w: invalid decimals %q: must be %s", global.ErrUsage, decimals, signedDecimals)
