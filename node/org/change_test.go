@@ -207,7 +207,7 @@ func TestChangeRejectsInconsistentDirectory(t *testing.T) {
 		"different members":     {"network.env", "GP_SIGNERS=", "GP_SIGNERS=" + partner + ","},
 		"GP_FETCHPRICEINTERVAL": {"network.env", "=10m", "=0"},
 		"GP_MINIMUMSIGNERCOUNT": {"network.env", "COUNT=3", "COUNT=many"},
-		"roster.txt: line 4":    {"roster.txt", "# node1", "revoked"},
+		"roster.txt: line 3":    {"roster.txt", "# node1", "revoked"},
 		"no member's .env":      {"roster.txt", "# node", "# other"},
 		"another change":        {".change.lock", "", ""},
 		"was edited after":      {".roster/roster.txt", "# node1", "# ours"},

@@ -67,9 +67,11 @@ func TestNewChoosesByzantineSafeQuorum(t *testing.T) {
 	}
 }
 
-func TestRosterStatesItsQuorum(t *testing.T) {
+// Without a quorum line, readers assume 3 for up to four members, and reject a roster to which someone adds a fifth.
+// A line quorum=3 would make them accept 3 of 5, and would override a higher quorum option.
+func TestRosterStatesQuorumUnlessItIsThree(t *testing.T) {
 	t.Parallel()
-	for nodes, want := range map[int][]string{3: {"quorum=3"}, 4: {"quorum=3"}, 5: {"quorum=4"}, 7: {"quorum=5"}} {
+	for nodes, want := range map[int][]string{3: nil, 4: nil, 5: {"quorum=4"}, 7: {"quorum=5"}} {
 		text := read(t, newOrg(t, nodes).Dir)["roster.txt"]
 		if got := regexp.MustCompile(`(?m)^quorum=.*`).FindAllString(text, -1); !slices.Equal(got, want) {
 			t.Errorf("%d nodes: got quorum lines %q, want %q", nodes, got, want)
@@ -333,13 +335,13 @@ func secretsOf(t *testing.T, files map[string]string) (found []string) {
 // A contract must not get a lower quorum than the one that the operator has stated.
 func TestReadNetworkRejectsAQuorumThatTheRosterOverrides(t *testing.T) {
 	t.Parallel()
-	dir := newOrg(t, 4).Dir
-	replace(t, dir, "network.env", "GP_MINIMUMSIGNERCOUNT=3", "GP_MINIMUMSIGNERCOUNT=4")
-	const want = "GP_MINIMUMSIGNERCOUNT=4…quorum of 3…org change --quorum 4"
+	dir := newOrg(t, 5).Dir
+	replace(t, dir, "network.env", "GP_MINIMUMSIGNERCOUNT=4", "GP_MINIMUMSIGNERCOUNT=5")
+	const want = "GP_MINIMUMSIGNERCOUNT=5…quorum of 4…org change --quorum 5"
 	if _, err := org.ReadNetwork(dir, morning()); err == nil || !message.Mentions(err.Error(), want) {
 		t.Errorf("ReadNetwork = %v, want an error that mentions %s", err, want)
 	}
-	if _, err := org.Change(org.ChangeOptions{Dir: dir, Quorum: 4}, morning()); err != nil {
+	if _, err := org.Change(org.ChangeOptions{Dir: dir, Quorum: 5}, morning()); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := org.ReadNetwork(dir, morning()); err != nil {

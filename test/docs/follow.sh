@@ -305,7 +305,6 @@ main() {
   follow docs/guides/prices.md 'curl -fsS http://127.0.0.1:9000/v1/prices |'
   follow_for 10 '0 ok, 1 failed' docs/guides/prices.md "curl -fsS 'http://127.0.0.1:9000/v1/prices/latest?pair=ETH-USD' | jq .proof"
   grep -q '1 ok, 0 failed' /tmp/output
-  sed -i '/^quorum=/d' roster.txt # the guide's example has its own
   block docs/guides/members.md quorum=3 | sed "s/=2026/=$(date -d '1 year' +%Y)/" >>roster.txt
   gossip-price prices --json | gossip-price verify --signers roster.txt >/dev/null
   mirrors
