@@ -12,9 +12,9 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
-	"github.com/gossip-price/gossip-price/node/dashboard"
+	"github.com/gossip-price/gossip-price/node/api/dashboard"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // Bootstrap is a bootstrap node: a DHT server that gossip nodes use to discover each other. It doesn't fetch,

@@ -32,7 +32,7 @@
 // # Inside a node
 //
 // A price flows through four components: the observer fetches it, the signer collects a quorum, the keeper
-// writes the certificate to the journal, and the writer (in internal/writer) stores the row in the database.
+// writes the certificate to the journal, and the writer (in consensus/store/writer) stores the row in the database.
 // docs/internals/architecture.md has a diagram of these and the other components.
 // Rule numbers refer to docs/internals/protocol.md.
 package node

@@ -10,7 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/gossip"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // messageKind is a type of gossip message. Each type has its own topic.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 const (

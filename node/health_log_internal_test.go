@@ -11,7 +11,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // The number of logged problems is capped. A resolution is logged only for a problem whose start was logged.

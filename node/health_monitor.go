@@ -10,11 +10,11 @@ import (
 
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api/metrics"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/internal/margin"
-	"github.com/gossip-price/gossip-price/node/internal/metrics"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/agreement"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // monitor surveys the network and runs the health checks. The checks, the log, the metrics, the API and the status

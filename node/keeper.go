@@ -11,8 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/internal/finality"
-	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
+	"github.com/gossip-price/gossip-price/node/repair/finality"
 )
 
 // keeper writes each certificate to the journal before announcing it, so a certificate is synced to disk
@@ -168,7 +167,7 @@ func (k *keeper) keepWithQuorum(
 			k.engine.Forget(c)
 		}
 	}
-	termOf := func(round consensus.Round) store.Term { return rosterhistory.ToJournal(members.At(round.Start())) }
+	termOf := func(round consensus.Round) store.Term { return store.TermOf(members.At(round.Start())) }
 	return k.journal.KeepByRound(ctx, termOf, withQuorum)
 }
 
@@ -176,7 +175,7 @@ func (k *keeper) keepWithQuorum(
 // change before the commit.
 func (k *keeper) reconcileIfNeeded(kept []*consensus.Certificate) {
 	for _, c := range kept {
-		if !rosterhistory.StillCounts(&k.policy, c) {
+		if !store.StillCounts(&k.policy, c) {
 			global.Notify(k.rosterChanged)
 		}
 	}

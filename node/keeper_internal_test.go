@@ -11,7 +11,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
-	"github.com/gossip-price/gossip-price/node/internal/finality"
+	"github.com/gossip-price/gossip-price/node/repair/finality"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 

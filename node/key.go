@@ -17,7 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/internal/load"
-	"github.com/gossip-price/gossip-price/node/internal/remotekey"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // loadKey returns the node's key from GP_PRIVATEKEY, GP_REMOTEKEY, GP_KEYFILE or the data directory. It
@@ -28,7 +28,7 @@ func loadKey(ctx context.Context, cfg config.Config, log *slog.Logger) (signing.
 	}
 	if cfg.RemoteKey != "" {
 		log.Info("opening remote key", "location", cfg.RemoteKey)
-		return remotekey.Open(ctx, cfg.RemoteKey, remotekey.NodeTimeout(cfg.FetchPriceInterval))
+		return nodekey.Open(ctx, cfg.RemoteKey, nodekey.NodeTimeout(cfg.FetchPriceInterval))
 	}
 	if cfg.KeyFile != "" || cfg.KeyPasswordFile != "" {
 		return signing.OpenKey(ctx, cfg.KeyPath(), cfg.KeyPasswordFile)
@@ -53,22 +53,22 @@ func (e *environment) hostKey() (_ crypto.PrivKey, err error) {
 			e.log.Warn("failed to save the QUIC secret", "err", err) // not fatal, so a node can start on a full disk
 		}
 	}
-	return remotekey.Identity(e.key, standIn)
+	return nodekey.Identity(e.key, standIn)
 }
 
 // beginWork returns a function that records the time since this call as load. Waiting for a remote signer
 // doesn't count (rule 6.1).
 func (e *environment) beginWork(gauge *load.Gauge) (end func()) {
-	began, before := time.Now(), remotekey.StateOf(e.key).Waited
+	began, before := time.Now(), nodekey.StateOf(e.key).Waited
 	return func() {
-		waited := remotekey.StateOf(e.key).Waited - before
+		waited := nodekey.StateOf(e.key).Waited - before
 		gauge.AddSince(began.Add(min(waited, time.Since(began))))
 	}
 }
 
 // OpenRemoteKey connects to the key at a location such as awskms://ALIAS, and tests it with one signature.
 func OpenRemoteKey(ctx context.Context, location string) (signing.Key, error) {
-	return remotekey.Open(ctx, location, remotekey.Patient)
+	return nodekey.Open(ctx, location, nodekey.Patient)
 }
 
 // keyIsLost reports whether GP_DATADIR contains files from an earlier run, but no key.
@@ -81,7 +81,7 @@ func keyIsLost(cfg config.Config) bool {
 // PeerID returns the libp2p peer ID for a key. The peer ID and the signer address derive from the same public
 // key.
 func PeerID(key signing.Key) (peer.ID, error) {
-	hostKey, err := remotekey.Identity(key, signing.Key{})
+	hostKey, err := nodekey.Identity(key, signing.Key{})
 	if err != nil {
 		return "", fmt.Errorf("derive peer ID: %w", err)
 	}

@@ -17,17 +17,17 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/consensus/store/writer"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/gossip"
-	"github.com/gossip-price/gossip-price/node/dashboard"
+	"github.com/gossip-price/gossip-price/node/api/dashboard"
+	"github.com/gossip-price/gossip-price/node/api/metrics"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/internal/agreement"
-	"github.com/gossip-price/gossip-price/node/internal/catchup"
-	"github.com/gossip-price/gossip-price/node/internal/gaps"
-	"github.com/gossip-price/gossip-price/node/internal/metrics"
-	"github.com/gossip-price/gossip-price/node/internal/writer"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/repair/catchup"
+	"github.com/gossip-price/gossip-price/node/repair/gaps"
+	"github.com/gossip-price/gossip-price/node/status/agreement"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // Parts holds a node's dependencies. Log and Now are required. Any other field that is nil is either derived

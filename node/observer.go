@@ -9,11 +9,11 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/history"
-	"github.com/gossip-price/gossip-price/node/internal/catchup"
-	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/node/internal/logattr"
+	"github.com/gossip-price/gossip-price/node/repair/catchup"
+	"github.com/gossip-price/gossip-price/node/repair/finality"
+	"github.com/gossip-price/gossip-price/node/status/history"
 )
 
 // observer fetches the node's prices once per attempt and gossips them as an observation. Each peer passes

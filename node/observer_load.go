@@ -6,10 +6,10 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 	"github.com/gossip-price/gossip-price/node/internal/load"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/repair/catchup"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // loadControl limits a node's work: how many pairs it observes, and which messages it forwards. The observer tells it

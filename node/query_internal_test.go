@@ -12,10 +12,10 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/consensus/store/writer"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/history"
-	"github.com/gossip-price/gossip-price/node/internal/writer"
+	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 

@@ -15,8 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/internal/finality"
-	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
+	"github.com/gossip-price/gossip-price/node/repair/finality"
 )
 
 // journalTimeout is how long PriceAt waits for the journal.
@@ -287,7 +286,7 @@ func newestRow(
 // rowOf returns the pair's row from the certificates of one round, or nil.
 func rowOf(certificates []store.Kept, policy *consensus.Policy, pair price.Pair) *consensus.Row {
 	for _, kept := range certificates {
-		if !slices.Contains(kept.Pairs, pair) || !rosterhistory.StillCounts(policy, kept.Certificate) {
+		if !slices.Contains(kept.Pairs, pair) || !store.StillCounts(policy, kept.Certificate) {
 			continue
 		}
 		if stored := kept.Rows[pair]; stored != nil { // rule 4.11: the database's row wins

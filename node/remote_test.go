@@ -9,7 +9,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/internal/remotekey"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/test/forge"
 	"github.com/gossip-price/gossip-price/test/simulation"
 	"github.com/gossip-price/gossip-price/test/skip"
@@ -22,7 +22,7 @@ func useSigner(t *testing.T, n *simulation.Node) *forge.Signer {
 	signer.Delay.Store(int64(100 * time.Millisecond))
 	n.MoveKey = func(local signing.Key) (signing.Key, error) {
 		signer.Key = local
-		return remotekey.New(t.Context(), "test://key", signer, 2*time.Second)
+		return nodekey.New(t.Context(), "test://key", signer, 2*time.Second)
 	}
 	return signer
 }

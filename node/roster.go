@@ -12,9 +12,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/internal/catchup"
 	"github.com/gossip-price/gossip-price/node/internal/logattr"
-	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
+	"github.com/gossip-price/gossip-price/node/repair/catchup"
 )
 
 // A scheduled roster change needs no action when it takes effect, because every component calls Policy.In.
@@ -106,7 +105,7 @@ func (r *rosterReconciler) shelveWithoutQuorum(ctx context.Context) error {
 // suspectRounds returns the rounds with certificates that were accepted under a different roster. It normally finds
 // none, without listing the journal.
 func (r *rosterReconciler) suspectRounds(ctx context.Context) (rounds []consensus.Round, err error) {
-	isSuspect := func(e store.Entry) bool { return !rosterhistory.FromJournal(*e.Term).Equal(r.policy.In(e.Round)) }
+	isSuspect := func(e store.Entry) bool { return !store.RosterTerm(*e.Term).Equal(r.policy.In(e.Round)) }
 	until := consensus.Round(math.MaxInt64)
 	for _, period := range slices.Backward(r.policy.Members().Periods()) {
 		from := consensus.Round(max(0, period.From.Unix()))
@@ -138,7 +137,7 @@ func (r *rosterReconciler) findWithoutQuorum(
 			return nil, err
 		}
 		for _, kept := range list {
-			if !rosterhistory.StillCounts(&r.policy, kept.Certificate) {
+			if !store.StillCounts(&r.policy, kept.Certificate) {
 				failing = append(failing, kept.Certificate)
 			}
 		}

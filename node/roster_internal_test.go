@@ -13,7 +13,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -33,9 +32,9 @@ func TestKeeperDropsCertificateInvalidatedByNewRoster(t *testing.T) {
 }
 
 // listsAt returns the earlier member lists that a node knows of if it starts in the given round.
-func listsAt(t *testing.T, journal *store.Journal, policy *consensus.Policy, round consensus.Round) rosterhistory.Lists {
+func listsAt(t *testing.T, journal *store.Journal, policy *consensus.Policy, round consensus.Round) store.EarlierLists {
 	t.Helper()
-	lists, err := rosterhistory.Load(t.Context(), journal, policy, round)
+	lists, err := store.LoadEarlierLists(t.Context(), journal, policy, round)
 	if err != nil {
 		t.Fatal(err)
 	}

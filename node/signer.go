@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/gossip-price/gossip-price/node/internal/finality"
 	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/node/internal/logattr"
+	"github.com/gossip-price/gossip-price/node/repair/finality"
 )
 
 // signer drives the consensus engine. It gossips the engine's reports and attestations, and hands completed

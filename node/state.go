@@ -13,22 +13,21 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/history"
-	"github.com/gossip-price/gossip-price/node/internal/catchup"
-	"github.com/gossip-price/gossip-price/node/internal/finality"
+	"github.com/gossip-price/gossip-price/node/api/metrics"
 	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 	"github.com/gossip-price/gossip-price/node/internal/load"
-	"github.com/gossip-price/gossip-price/node/internal/metrics"
-	"github.com/gossip-price/gossip-price/node/internal/remotekey"
-	"github.com/gossip-price/gossip-price/node/internal/rosterhistory"
-	"github.com/gossip-price/gossip-price/node/members"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
+	"github.com/gossip-price/gossip-price/node/repair/catchup"
+	"github.com/gossip-price/gossip-price/node/repair/finality"
+	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // stores holds a node's persistent state.
 type stores struct {
 	journal      *store.Journal
 	prices       store.Prices
-	earlier      rosterhistory.Lists
+	earlier      store.EarlierLists
 	attestations *finality.Record
 }
 
@@ -63,7 +62,7 @@ func openStores(ctx context.Context, env environment, prices store.Prices, opene
 	}
 	opened.add(journal.Close)
 	attestations := openAttestations(env, opened)
-	earlier, err := rosterhistory.Load(ctx, journal, &env.policy, env.currentRound())
+	earlier, err := store.LoadEarlierLists(ctx, journal, &env.policy, env.currentRound())
 	if err != nil {
 		env.log.Warn("failed to record member list", "err", err) // not fatal, so a node can start on a full disk
 	}
@@ -112,7 +111,7 @@ func restoreMemory(ctx context.Context, env environment, s stores, registerer pr
 	var certificates []*consensus.Certificate
 	for _, kept := range last {
 		m.restored = max(m.restored, kept.Round)
-		if !rosterhistory.StillCounts(&env.policy, kept.Certificate) {
+		if !store.StillCounts(&env.policy, kept.Certificate) {
 			continue
 		}
 		m.engine.Certified(kept.Certificate)
@@ -127,7 +126,7 @@ func restoreMemory(ctx context.Context, env environment, s stores, registerer pr
 // newMetrics creates the node's metrics. r may be nil.
 func newMetrics(env environment, r prometheus.Registerer) *metrics.Metrics {
 	if r != nil {
-		remotekey.Register(env.key, r)
+		nodekey.Register(env.key, r)
 	}
 	return metrics.New(metrics.Config{
 		Settings:   env.cfg,

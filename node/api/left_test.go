@@ -19,7 +19,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/message"
 )
 

@@ -20,7 +20,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/status/history"
 )
 
 const secret = "user=oracle"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/status/history"
 )
 
 // Rounds is the response from /v1/rounds, sorted newest first.

@@ -16,7 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/test/message"
 )
 

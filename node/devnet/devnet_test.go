@@ -28,7 +28,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/devnet"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/message"
 	"github.com/gossip-price/gossip-price/test/skip"

@@ -13,10 +13,10 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
-	"github.com/gossip-price/gossip-price/node/history"
-	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/internal/margin"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/agreement"
+	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 const (

@@ -29,8 +29,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/history"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // State is the outcome of a check.

@@ -6,13 +6,13 @@ import (
 
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/internal/remotekey"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // signerChecks returns the "signer" check if the key is remote. It doesn't affect readiness, because another
 // relay may be keeping the contract up to date. If none is, the "chain" check fails with the same error.
 func (r *Relay) signerChecks() []health.Check {
-	state := remotekey.StateOf(r.Key)
+	state := nodekey.StateOf(r.Key)
 	if state.Location == "" {
 		return nil
 	}
@@ -28,8 +28,8 @@ func (r *Relay) signerChecks() []health.Check {
 // watchSigner tests a failing signer until it recovers, because the next transaction may be an hour away.
 func (r *Relay) watchSigner(ctx context.Context) {
 	for global.Wait(ctx, idleInterval) {
-		if remotekey.StateOf(r.Key).Err != nil {
-			_, _ = r.Key.Sign(remotekey.TestDigest()) // the key records the result
+		if nodekey.StateOf(r.Key).Err != nil {
+			_, _ = r.Key.Sign(nodekey.TestDigest()) // the key records the result
 		}
 	}
 }

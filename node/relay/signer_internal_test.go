@@ -17,7 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/internal/remotekey"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // fakeKMS signs with random nonces, as a real one does.
@@ -32,7 +32,7 @@ func (w *world) newKMS(payer signing.Key) *fakeKMS {
 	secret := payer.Secret()
 	k := &fakeKMS{secret: crypto.ToECDSAUnsafe(secret[:])}
 	var err error
-	k.key, err = remotekey.New(w.t.Context(), "awskms://gas", k, remotekey.Patient)
+	k.key, err = nodekey.New(w.t.Context(), "awskms://gas", k, nodekey.Patient)
 	w.check(err)
 	k.requests.Store(0)
 	return k

@@ -12,7 +12,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/node"
-	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 

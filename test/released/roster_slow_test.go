@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/internal/agreement"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/agreement"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // headcount sorts the members by what they contribute to one pair.

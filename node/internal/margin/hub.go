@@ -7,7 +7,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // A hub is a member that the others need in order to reach each other. The network has a spare member then, but it

@@ -13,8 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/internal/agreement"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/agreement"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // ForPair returns a copy of n whose verdicts, margin and participation cover only one pair.

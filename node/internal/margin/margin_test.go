@@ -11,9 +11,9 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/internal/margin"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/agreement"
+	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/message"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/node/internal/agreement"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/agreement"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // standing is what a member contributes to one pair's safety margin.

@@ -16,8 +16,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/node/doctor"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/health/examine"
 )
 
 // DoctorCommand returns the doctor command.
@@ -41,9 +41,9 @@ Exits with code 1 if any check is failing. Warnings don't affect the exit code.`
 		fmt.Fprint(env.Stderr, consortium.NotLoaded())
 		var checks []health.Check
 		if cfg, err := config.Load(); err != nil {
-			checks = []health.Check{examine.Invalid(err)}
+			checks = []health.Check{doctor.Invalid(err)}
 		} else {
-			checks = examine.Examine(c.Context(), cfg, time.Now)
+			checks = doctor.Examine(c.Context(), cfg, time.Now)
 		}
 		if err := writeChecks(env.Stdout, checks, *asJSON); err != nil {
 			return fmt.Errorf("write checks: %w", err)
@@ -93,7 +93,7 @@ func formatChecks(checks []health.Check) string {
 			writeRow("", c.Name, strings.TrimSpace(c.Background))
 		case c.Skipped:
 			c.State = skipped
-			writeRow(skipped, c.Name, strings.TrimPrefix(c.Detail, examine.NotTried))
+			writeRow(skipped, c.Name, strings.TrimPrefix(c.Detail, doctor.NotTried))
 		default:
 			writeRow(health.OK, c.Name, c.Detail)
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/status/history"
 )
 
 // requestTimeout is the total time allowed for a command's requests to a node.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/node/history"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 func TestMembersAreListedByName(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-// nodeSignTimeout is how long a node with the default rounds waits for a signature (remotekey.NodeTimeout).
+// nodeSignTimeout is how long a node with the default rounds waits for a signature (nodekey.NodeTimeout).
 const nodeSignTimeout = 2 * time.Second
 
 // openNodeKey opens a remote key, and fails if it signs too slowly for a node.
@@ -24,7 +24,7 @@ func openNodeKey(ctx context.Context, location string) (signing.Key, error) {
 // checkSigningSpeed times one signature of an open key. The signature that opened the key would be a poor measure,
 // because it also had to fetch credentials and connect.
 //
-// The doctor command has its own check, remotekey.Examine, which is internal to package node.
+// The doctor command has its own check, nodekey.Examine, which is internal to package node.
 func checkSigningSpeed(key signing.Key, location string) error {
 	began := time.Now()
 	if _, err := key.Sign(signing.Digest(signing.StringWord("gossip-price signer test"))); err != nil {

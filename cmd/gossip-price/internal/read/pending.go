@@ -12,7 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // nodeAPI is implemented by a cli.Source that reads from a node or a mirror.

@@ -19,9 +19,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/rows"
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/rows"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"

@@ -1,0 +1,146 @@
+package dashboard
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/internal/faultlog"
+	"github.com/gossip-price/gossip-price/node/status/agreement"
+	"github.com/gossip-price/gossip-price/node/status/history"
+)
+
+// proofTimeout limits both the wait for other lookups of a price and the lookup itself.
+const proofTimeout = 3 * time.Second
+
+// proofPage is the data for proof.html, the page about one signed price.
+type proofPage struct {
+	frame
+	Row        consensus.Row
+	Format     priceFormat
+	Network    string
+	Stored     bool
+	IsDemo     bool // the price may not be live; a row doesn't record that
+	MadeUp     bool
+	Quorum     int
+	Open       bool   // the network has no roster
+	Fault      string // why the row is invalid; empty if it is valid
+	NoQuorum   bool   // the signatures are valid, but too few are from members
+	Signatures int    // from members
+	Nodes      []signer
+	Observed   bool // the node still has the observations
+}
+
+// signer is a row of the page's table.
+type signer struct {
+	observer
+	IsMember bool
+}
+
+// proof serves the page of the price whose ID is text.
+func (s *nodeSite) proof(ctx context.Context, text string, f *files) (content, error) {
+	var id signing.Digest
+	if err := id.UnmarshalText([]byte(input.Trim(text))); err != nil {
+		return renderNotice(f, http.StatusBadRequest, "Invalid price ID",
+			"A price ID is 0x followed by 64 hex digits. 'gossip-price prices --json' prints IDs in full.")
+	}
+	page, err := s.proofs.get(view{id: id}, func() (content, time.Duration, error) {
+		// The page is shared through the cache, so finish it even if this client disconnects.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), proofTimeout)
+		defer cancel()
+		page, err := renderProof(ctx, s.node, id, f)
+		return page, minPageAge, err
+	})
+	if errors.Is(err, errUnavailable) {
+		return renderNotice(f, http.StatusServiceUnavailable, "Node busy", "Too many lookups are waiting. Try again.")
+	}
+	return page, err
+}
+
+func renderProof(ctx context.Context, n api.Node, id signing.Digest, f *files) (content, error) {
+	policy := n.Policy()
+	row, stored, err := n.Price(ctx, id)
+	switch {
+	case errors.Is(err, api.ErrNotFound), err == nil && row.Network != policy.Network: // networks can share a table
+		return renderNotice(f, http.StatusNotFound, "Price not found",
+			"This node has no price with that ID. It may have been pruned, or belong to another network.")
+	case err != nil:
+		faultlog.Record(ctx, "status page: load price", err)
+		return renderNotice(f, http.StatusServiceUnavailable, "Database unavailable",
+			"Can't load the price. Try again later, or see the node's log for details.")
+	}
+	page := proofPage{
+		frame:   f.frame,
+		Row:     row,
+		Format:  minDecimals.fit(row.Price),
+		Network: policy.Network,
+		Stored:  stored,
+		IsDemo:  n.Recorded() || policy.Network == "devnet",
+		MadeUp:  n.MadeUp(row.Pair),
+		Quorum:  policy.In(row.Round()).Quorum,
+		Open:    policy.Open(),
+	}
+	page.Title = string(row.Pair) + " at " + input.FormatTime(row.RoundTime.Time) + " · " + policy.Network
+	if err := policy.Verifier().Verify(&row); err != nil {
+		page.Fault, page.NoQuorum = err.Error(), errors.Is(err, global.ErrQuorum)
+	}
+	page.addNodes(ctx, n, &policy)
+	return f.render("proof.html", &page)
+}
+
+// addNodes lists the round's members, and any other node that observed or signed the price.
+func (p *proofPage) addNodes(ctx context.Context, n api.Node, policy *consensus.Policy) {
+	network := n.Network()
+	tables := roundTables{p.Row.Pair, p.Format, &network}
+	rounds, err := n.Rounds(ctx, history.Query{Pair: p.Row.Pair, Round: new(p.Row.Round())})
+	if err != nil {
+		faultlog.Record(ctx, "status page: load round", err)
+	}
+	v := agreement.Empty()
+	if len(rounds) > 0 { // its observations may be those behind another valid price for the same round
+		if result := priceOf(&rounds[0], p.Row.Pair); result.Verdict != nil && result.ID != nil && *result.ID == p.Row.ID {
+			v = result.Verdict
+		}
+	}
+	p.Observed = v.Priced > 0
+
+	var signers []signing.Address
+	for _, a := range p.Row.SignData {
+		signers = append(signers, a.Signer)
+	}
+	term := policy.In(p.Row.Round())
+	addresses := slices.Concat(term.Members, signers)
+	for _, vote := range v.Votes() {
+		addresses = append(addresses, vote.Member)
+	}
+	slices.SortFunc(addresses, signing.Address.Compare)
+	for _, a := range slices.Compact(addresses) {
+		row := tables.observer(v, a, 2)
+		row.Node = node{Address: a, Label: row.Node.Label} // who is online now is irrelevant
+		row.Signed, row.Proposed = slices.Contains(signers, a), a == p.Row.FirstSigner
+		if row.Signed && term.Has(a) {
+			p.Signatures++
+		}
+		p.Nodes = append(p.Nodes, signer{row, term.Has(a)})
+	}
+	slices.SortFunc(p.Nodes, func(a, b signer) int { return compareNodes(a.Node, b.Node) })
+}
+
+// renderNotice renders an error page.
+func renderNotice(f *files, status int, title, text string) (content, error) {
+	data := struct {
+		frame
+		Text string
+	}{f.frame, text}
+	data.Title = title
+	page, err := f.render("notice.html", &data)
+	page.status = status
+	return page, err
+}

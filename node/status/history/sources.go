@@ -1,0 +1,357 @@
+package history
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/status/agreement"
+)
+
+// PairSources holds the responses from this node's sources to its last fetch of a pair in a round.
+type PairSources struct {
+	Pair     price.Pair     `json:"pair"`
+	Answers  []SourceAnswer `json:"answers"`            // in the configured order
+	Recorded bool           `json:"recorded,omitempty"` // the prices are replayed, not live
+	Error    string         `json:"error,omitempty"`    // why the responses gave no price, such as a disagreement
+	Halted   bool           `json:"halted,omitempty"`   // Error is a halt, such as a closed market
+}
+
+// SourceAnswer is one source's response for a pair.
+type SourceAnswer struct {
+	Source string       `json:"source"`
+	Price  *price.Price `json:"price"`           // null if the source returned no price
+	Ms     int64        `json:"ms"`              // milliseconds from the start of the fetch to the response
+	Error  string       `json:"error,omitempty"` // why there is no price
+	Far    bool         `json:"far,omitempty"`   // beyond GP_MAXDEVIATION from the other sources' median
+	// Deviation is a Far price minus the median, in ppm. It is 0 if every price is Far.
+	Deviation int64 `json:"-"`
+	// With an Error, either Failed or Excused is set. A source is excused if it wasn't queried or doesn't list the
+	// pair, or if it or the pair is halted.
+	Failed  bool `json:"failed,omitempty"`
+	Excused bool `json:"excused,omitempty"`
+	// Conversion is set if the source quotes in another currency. Price is then the converted price.
+	Conversion *Conversion `json:"conversion,omitempty"`
+}
+
+// Conversion holds the two parts of a converted price. Price is divided by LegPrice if both pairs have the same
+// quote currency, and otherwise multiplied by it.
+type Conversion struct {
+	Pair     price.Pair   `json:"pair"`      // the market at the source, such as BNB-USDT
+	Price    *price.Price `json:"price"`     // null if the source returned no price
+	Leg      price.Pair   `json:"leg"`       // such as USDT-USD
+	LegPrice *price.Price `json:"leg_price"` // null if this node had no price for Leg
+}
+
+// String formats the calculation, as in "BNB-USDT 600 * USDT-USD 0.9". Both prices must be set.
+func (c *Conversion) String() string {
+	operator := "*"
+	if c.Leg.Quote() == c.Pair.Quote() {
+		operator = "/"
+	}
+	return fmt.Sprintf("%s %s %s %s %s", c.Pair, c.Price, operator, c.Leg, c.LegPrice)
+}
+
+// Label returns the source as it is written in GP_SOURCES, such as "kraken" or "binance:USDT".
+func (a SourceAnswer) Label() string {
+	if a.Conversion == nil {
+		return a.Source
+	}
+	return a.Source + ":" + a.Conversion.Pair.Quote()
+}
+
+// Join formats each response, as in "kraken 3280.5 in 42 ms", and joins them with separator.
+func (p PairSources) Join(separator string) string {
+	var texts []string
+	for _, a := range p.Answers {
+		text := a.Label() + ": " + a.Error
+		if a.Price != nil {
+			text = fmt.Sprintf("%s %s in %d ms", a.Label(), a.Price, a.Ms)
+		}
+		if a.Price != nil && a.Conversion != nil {
+			text += fmt.Sprintf(" (%s)", a.Conversion)
+		}
+		if a.Far && p.isSplit() {
+			text += " (disagrees)"
+		} else if a.Far {
+			text += " (outlier)"
+		}
+		texts = append(texts, text)
+	}
+	if p.Error != "" && !p.Halted { // a source has already reported the halt
+		texts = append(texts, "so no price: "+p.Error)
+	}
+	return strings.Join(texts, separator)
+}
+
+// isSplit reports whether every price is far from the others, so that none can be blamed.
+func (p PairSources) isSplit() bool {
+	return !slices.ContainsFunc(p.Answers, func(a SourceAnswer) bool { return a.Price != nil && !a.Far })
+}
+
+// SourceState is a price source's health as of the last round.
+type SourceState struct {
+	Source   string
+	Distance int64  // largest deviation of any pair from the other sources' median, in ppm
+	Rounds   int    // consecutive rounds with the longest-running problem; 0 if there is none but a delisting
+	Problem  string // description of that problem, followed by the source's other persistent ones
+	Missing  bool   // that problem is a missing price, not an outlier
+	Frozen   string // describes the prices unchanged for at least an hour and six rounds; empty if none
+	NotAsked int    // pairs skipped because of the source's rate limit
+	// Unconfirmed lists the pairs that have several sources but persistently get a price only from this one.
+	// It is empty if there are none.
+	Unconfirmed string
+	Delisted    Delisted
+}
+
+// Delisted describes the pairs that a source used to price, and no longer lists.
+type Delisted struct {
+	Pairs  []price.Pair
+	Rounds int // the longest time without a good price for one of them
+}
+
+// Fetched records the sources' responses in an attempt. quotes may cover only some pairs; the state of the
+// others is kept.
+func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.forgetFutureAttempts()
+	a := h.ensureAttempt(wanted)
+	a.fetched = newFetched(quotes)
+	h.recordHalts(a, quotes)
+	h.rejudge(a.Round)
+	h.trimMemory(a)
+
+	// Track source health from a round's first fetch only. Later attempts fetch just the pairs without a
+	// price.
+	if wanted.Round != h.sources.round && len(quotes) > 0 {
+		h.sources.recordRound(&h.policy, wanted.Round, quotes)
+	}
+}
+
+// Sources returns the current health of each price source, in order of first use.
+func (h *History) Sources() []SourceState {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var states []SourceState
+	for _, tracker := range h.sources.trackers {
+		states = append(states, tracker.SourceState)
+	}
+	return states
+}
+
+// describeSources returns the sources' last responses for each pair in a round and for the legs that convert
+// them, sorted by pair. A leg is shown as its oldest user saw it, so that a retry for another pair doesn't replace it.
+func (h *History) describeSources(attempts []*attempt, only price.Pair) (list []PairSources) {
+	var quotes []price.Quote
+	seen := map[price.Pair]bool{}
+	for _, a := range slices.Backward(attempts) {
+		for i, p := range a.fetched.pairs {
+			if (only == "" || p.pair == only) && !seen[p.pair] && !h.isSignedBeforeStart(attempts, p.pair) {
+				seen[p.pair] = true
+				quotes = append(quotes, a.fetched.quote(i))
+			}
+		}
+	}
+	slices.Reverse(quotes)
+	for _, q := range withLegs(quotes) {
+		if !h.isSignedBeforeStart(attempts, q.Pair) {
+			list = append(list, SourcesOf(q, h.policy.MaxDeviation))
+		}
+	}
+	slices.SortFunc(list, func(a, b PairSources) int { return cmp.Compare(a.Pair, b.Pair) })
+	return list
+}
+
+// isSignedBeforeStart reports whether a round's price for a pair rests only on observations from before the node
+// started. Whatever the node has fetched since says nothing about that price, even if the certificate arrived later.
+func (h *History) isSignedBeforeStart(attempts []*attempt, pair price.Pair) bool {
+	a := firstCertified(attempts, pair)
+	started := h.started.Truncate(time.Millisecond) // like an observation's time
+	isSinceStart := func(o *consensus.Observation) bool { return !o.ObservedAt.Before(started) }
+	return a != nil && !slices.ContainsFunc(a.certificate(pair).Observations, isSinceStart)
+}
+
+// withLegs returns the quotes, followed by the legs of their conversions that aren't among them. The result
+// has one quote per pair, so it doesn't suit checks: a signed coin can hide the leg of a currency with its symbol.
+func withLegs(quotes []price.Quote) []price.Quote {
+	all := slices.Clip(quotes)
+	var seen []*price.Quote
+	for i := 0; i < len(all); i++ { // a leg may have legs
+		for k := range all[i].Sources {
+			c := all[i].Sources[k].Conversion
+			if c == nil || slices.Contains(seen, c.Leg) {
+				continue
+			}
+			seen = append(seen, c.Leg)
+			if !slices.ContainsFunc(all, func(q price.Quote) bool { return q.Pair == c.Leg.Pair }) {
+				all = append(all, *c.Leg)
+			}
+		}
+	}
+	return all
+}
+
+// SourcesOf returns the per-source details of a quote. maxDeviation is GP_MAXDEVIATION in ppm.
+func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
+	p := PairSources{Pair: q.Pair, Answers: []SourceAnswer{}, Recorded: q.Recorded}
+	if q.Err != nil {
+		p.Error = q.Err.Error()
+		p.Halted = errors.Is(q.Err, price.ErrHalted)
+	}
+	all := mediansOf(&q)
+	for _, s := range q.Sources {
+		far := all.distance(s.Price) > int64(maxDeviation)
+		a := SourceAnswer{Source: s.Source, Price: nilIfZero(s.Price), Ms: s.Took.Milliseconds(), Far: far}
+		if a.Price == nil && s.Err != nil {
+			a.Error = s.Err.Error()
+			a.Excused = errors.Is(s.Err, price.ErrNotAsked) || errors.Is(s.Err, price.ErrNoSuchPair) || isHalted(&q, &s)
+			a.Failed = !a.Excused
+		}
+		if c := s.Conversion; c != nil {
+			a.Conversion = &Conversion{c.Pair, nilIfZero(c.Price), c.Leg.Pair, nilIfZero(c.Leg.Price)}
+		}
+		p.Answers = append(p.Answers, a)
+	}
+	for i, a := range p.Answers {
+		if a.Far && !p.isSplit() {
+			p.Answers[i].Deviation = agreement.Deviation(*a.Price, all.lower)
+		}
+	}
+	return p
+}
+
+func nilIfZero(p price.Price) *price.Price {
+	if p.IsZero() {
+		return nil
+	}
+	return &p
+}
+
+// medians holds the lower and upper median of a pair's source prices. They are equal for an odd count.
+type medians struct {
+	lower, upper price.Price
+	prices       int // number of sources with a price
+}
+
+func mediansOf(q *price.Quote) medians {
+	prices := make([]price.Price, 0, 16) // stays on the stack
+	isConverted := false
+	for i := range q.Sources {
+		if s := &q.Sources[i]; !s.Price.IsZero() {
+			prices = append(prices, s.Price)
+			isConverted = isConverted || s.Conversion != nil
+		}
+	}
+	// A wrong leg can put most sources in the wrong, so their median would blame the right ones.
+	if isConverted && !q.Price.IsZero() {
+		return medians{lower: q.Price, upper: q.Price, prices: len(prices)}
+	}
+	if len(prices) == 0 {
+		return medians{}
+	}
+	lower := price.LowerMedian(prices) // sorts them
+	return medians{lower: lower, upper: prices[len(prices)/2], prices: len(prices)}
+}
+
+// distance returns how far own is from the median of the other prices, in ppm. With an even number of other
+// prices, anything between their two medians has distance 0. As a result, only the outlier among three
+// sources is flagged, while two sources that disagree are both flagged.
+func (m *medians) distance(own price.Price) int64 {
+	switch {
+	case own.IsZero():
+		return 0
+	case own.Compare(m.upper) < 0: // excluding own, m.upper is the lower median of the rest
+		return m.upper.Parts(own, m.upper)
+	}
+	return m.lower.Parts(m.lower, own)
+}
+
+// fetched is a compact copy of an attempt's quotes. It uses half the memory and has few pointers for the
+// garbage collector to scan.
+type fetched struct {
+	pairs   []fetchedPair
+	results []sourceResult // one per pair and source, grouped by pair
+	// These are parallel to results, or nil if no result has one.
+	errs        []error
+	conversions []*price.Conversion
+}
+
+type fetchedPair struct {
+	pair     price.Pair
+	sources  []string // names; shared with the previous pair if they are the same
+	price    price.Price
+	err      error
+	first    int32 // index of the first result
+	recorded bool
+}
+
+type sourceResult struct {
+	price price.Price
+	took  time.Duration
+}
+
+func newFetched(quotes []price.Quote) fetched {
+	results := 0
+	for i := range quotes {
+		results += len(quotes[i].Sources)
+	}
+	if results == 0 {
+		return fetched{}
+	}
+	f := fetched{pairs: make([]fetchedPair, 0, len(quotes)), results: make([]sourceResult, 0, results)}
+	var names []string
+	for i := range quotes {
+		q := &quotes[i]
+		if !slices.EqualFunc(names, q.Sources, func(name string, s price.SourcePrice) bool { return name == s.Source }) {
+			names = nil
+			for _, s := range q.Sources {
+				names = append(names, s.Source)
+			}
+		}
+		f.pairs = append(f.pairs, fetchedPair{q.Pair, names, q.Price, q.Err, int32(len(f.results)), q.Recorded})
+		for k := range q.Sources {
+			f.add(&q.Sources[k])
+		}
+	}
+	return f
+}
+
+func (f *fetched) add(s *price.SourcePrice) {
+	if s.Err != nil {
+		if f.errs == nil {
+			f.errs = make([]error, cap(f.results))
+		}
+		f.errs[len(f.results)] = s.Err
+	}
+	if s.Conversion != nil {
+		if f.conversions == nil {
+			f.conversions = make([]*price.Conversion, cap(f.results))
+		}
+		f.conversions[len(f.results)] = s.Conversion
+	}
+	f.results = append(f.results, sourceResult{price: s.Price, took: s.Took})
+}
+
+// quote reconstructs the quote for pair i from the retained fields.
+func (f *fetched) quote(i int) price.Quote {
+	p := &f.pairs[i]
+	q := price.Quote{Pair: p.pair, Price: p.price, Err: p.err, Recorded: p.recorded}
+	for k, name := range p.sources {
+		at := int(p.first) + k
+		s := price.SourcePrice{Source: name, Price: f.results[at].price, Took: f.results[at].took}
+		if f.errs != nil {
+			s.Err = f.errs[at]
+		}
+		if f.conversions != nil {
+			s.Conversion = f.conversions[at]
+		}
+		q.Sources = append(q.Sources, s)
+	}
+	return q
+}
