@@ -15,6 +15,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/source"
+	"github.com/gossip-price/gossip-price/node/internal/load"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // environment holds what every component needs: the settings, key, clock and logger. Only the roster file's
@@ -33,7 +35,7 @@ type environment struct {
 const longestWait = time.Minute
 
 func loadEnvironment(ctx context.Context, cfg config.Config, parts Parts) (environment, error) {
-	key, err := loadKey(ctx, cfg, parts.Log)
+	key, err := nodekey.Load(ctx, cfg, parts.Log)
 	if err != nil {
 		return environment{}, err
 	}
@@ -160,7 +162,7 @@ func (h namingHandler) Handle(ctx context.Context, r slog.Record) error {
 	for attr := range r.Attrs {
 		named.AddAttrs(attr)
 		if id, isPeer := attr.Value.Any().(peer.ID); isPeer {
-			address, _ := PeerAddress(id) // zero if the peer has none
+			address, _ := nodekey.PeerAddress(id) // zero if the peer has none
 			addName(attr.Key, address)
 		}
 	}
@@ -175,4 +177,14 @@ func (h namingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 func (h namingHandler) WithGroup(name string) slog.Handler {
 	h.Handler = h.Handler.WithGroup(name)
 	return h
+}
+
+// beginWork returns a function that records the time since this call as load. Waiting for a remote signer
+// doesn't count (rule 6.1).
+func (e *environment) beginWork(gauge *load.Gauge) (end func()) {
+	began, before := time.Now(), nodekey.StateOf(e.key).Waited
+	return func() {
+		waited := nodekey.StateOf(e.key).Waited - before
+		gauge.AddSince(began.Add(min(waited, time.Since(began))))
+	}
 }

@@ -8,13 +8,14 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
 func TestLogAddsMemberNamesFromCurrentRoster(t *testing.T) {
 	t.Parallel()
 	self, other := signing.Address{1}, forge.Keys(t, 1)[0]
-	id, err := PeerID(other)
+	id, err := nodekey.PeerID(other)
 	if err != nil {
 		t.Fatal(err)
 	}

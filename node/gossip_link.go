@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // link is a node's connection to the gossip network. It identifies peers by signer address.
@@ -63,7 +64,7 @@ func joinNetwork(env environment, parts Parts, opened *closer, role gossip.Confi
 
 // startHost starts the libp2p host that the settings describe. A nil registerer disables libp2p's metrics.
 func startHost(env environment, addresses addressCache, r prometheus.Registerer) (*gossip.Host, error) {
-	key, err := env.hostKey()
+	key, err := nodekey.HostKey(env.key, env.cfg.DataDir, env.log)
 	if err != nil {
 		return nil, fmt.Errorf("derive libp2p identity: %w", err)
 	}
@@ -216,6 +217,6 @@ func (c addressCache) of(id peer.ID) signing.Address {
 
 // addressOf returns the signer address for a peer ID, or zero, which is in no roster.
 func addressOf(id peer.ID) signing.Address {
-	address, _ := PeerAddress(id)
+	address, _ := nodekey.PeerAddress(id)
 	return address
 }

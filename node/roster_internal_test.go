@@ -13,6 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/node/api"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -112,7 +113,7 @@ func TestRosterChangeDuringWriteWakesReconciler(t *testing.T) {
 func TestAdmissionAcceptsFutureButNotFormerMembers(t *testing.T) {
 	t.Parallel()
 	env := testEnvironment(t, writeNetwork(t))
-	id, err := PeerID(env.key)
+	id, err := nodekey.PeerID(env.key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +142,7 @@ func TestFormerMemberIsAdmittedOnlyIfNeededToBootstrap(t *testing.T) {
 	for i := range peers {
 		key, err := signing.GenerateKey()
 		if err == nil {
-			peers[i].ID, err = PeerID(key)
+			peers[i].ID, err = nodekey.PeerID(key)
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
-	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/test/forge"
 	"github.com/gossip-price/gossip-price/test/message"
 )
@@ -76,7 +76,7 @@ func TestQueueClosesDespiteAStalledReader(t *testing.T) {
 func TestLogShowsPeersByShortAddress(t *testing.T) {
 	t.Parallel()
 	key := forge.Keys(t, 1)[0]
-	id, err := node.PeerID(key)
+	id, err := nodekey.PeerID(key)
 	if err != nil {
 		t.Fatal(err)
 	}

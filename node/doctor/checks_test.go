@@ -12,8 +12,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/test/message"
 	"github.com/gossip-price/gossip-price/test/skip"
 )
@@ -98,7 +98,7 @@ func TestWorldReadableSecretFileIsAWarning(t *testing.T) {
 func TestOwnBootstrapAddressIsSkipped(t *testing.T) {
 	t.Parallel()
 	cfg := validConfig(t)
-	id, err := node.PeerID(cfg.PrivateKey)
+	id, err := nodekey.PeerID(cfg.PrivateKey)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,12 +121,12 @@ func TestNonMemberNeedsNoSource(t *testing.T) {
 func TestBootstrapCheckNamesUnreachableCurrentMember(t *testing.T) {
 	t.Parallel()
 	key := newKey(t)
-	id, err := node.PeerID(key)
+	id, err := nodekey.PeerID(key)
 	if err != nil {
 		t.Fatal(err)
 	}
 	cfg := validConfig(t)
-	own, err := node.PeerID(cfg.PrivateKey)
+	own, err := nodekey.PeerID(cfg.PrivateKey)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // checkNetwork opens the node's ports and connects to the bootstrap nodes.
@@ -88,7 +89,7 @@ func checkBootstrap(probes []probe, ownKey bool, names roster.Names) []health.Ch
 	for _, p := range probes {
 		isExpected := !ownKey && errors.Is(p.err, gossip.ErrDropped)
 		if p.err != nil && !isExpected {
-			address, _ := node.PeerAddress(p.id) // zero if it has none
+			address, _ := nodekey.PeerAddress(p.id) // zero if it has none
 			reason, remedy := explainFailure(p.err, names.Label(address))
 			failures = append(failures, fmt.Sprintf("%s: %s", cmp.Or(names[address], p.id.String()), reason))
 			if !slices.Contains(remedies, remedy) {

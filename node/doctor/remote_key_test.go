@@ -11,8 +11,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/test/kmstest"
 	"github.com/gossip-price/gossip-price/test/skip"
 )
@@ -20,7 +20,7 @@ import (
 func TestDoctorOpensRemoteKey(t *testing.T) { //nolint:paralleltest // sets the environment
 	remote := kmstest.Google(t)
 	remote.Setenv(t)
-	key, err := node.OpenRemoteKey(t.Context(), remote.Location)
+	key, err := nodekey.Open(t.Context(), remote.Location, nodekey.Patient)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func TestSlowKeyOpensButFailsDoctor(t *testing.T) {
 	remote := kmstest.AWS(t)
 	remote.Setenv(t)
 	remote.SetDelay(2100 * time.Millisecond)
-	if _, err := node.OpenRemoteKey(t.Context(), remote.Location); err != nil {
+	if _, err := nodekey.Open(t.Context(), remote.Location, nodekey.Patient); err != nil {
 		t.Errorf("OpenRemoteKey: got %v, want the key, because its caller may not be a node", err)
 	}
 	cfg := validConfig(t)

@@ -22,7 +22,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // Options configures [New].
@@ -124,7 +124,7 @@ func (o *Organisation) generateFiles(nodes int, preset []string) (map[string]str
 	if err != nil {
 		return nil, err
 	}
-	id, err := node.PeerID(bootstrap)
+	id, err := nodekey.PeerID(bootstrap)
 	if err != nil {
 		return nil, err
 	}

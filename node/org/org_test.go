@@ -16,7 +16,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/node/org"
 	"github.com/gossip-price/gossip-price/test/message"
 )
@@ -167,7 +167,7 @@ func TestGeneratedSettingsMatchOrganisation(t *testing.T) {
 				name, cfg.Network, cfg.MinimumSignerCount, cfg.Signers, len(cfg.NetworkKey), o.Name, o.Quorum, o.Signers)
 		}
 		if name == "bootstrap" {
-			id, err := node.PeerID(cfg.PrivateKey)
+			id, err := nodekey.PeerID(cfg.PrivateKey)
 			if err != nil || id.String() != o.Bootstrap || !cfg.Bootstrap || len(cfg.BootstrapAddr) > 0 || cfg.DatabaseURL != "" {
 				t.Errorf("bootstrap node: ID %s (%v), peers %v; want ID %s in bootstrap mode, without peers or a database",
 					id, err, cfg.BootstrapAddr, o.Bootstrap)

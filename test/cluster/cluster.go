@@ -22,7 +22,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
-	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
@@ -114,7 +114,7 @@ func newCluster(t testing.TB, program string, bootstrapKey signing.Key, direct b
 	c.Replay = replay
 	bootstrap := c.Add(bootstrapKey)
 	bootstrap.Set("GP_BOOTSTRAP=true")
-	id, err := node.PeerID(bootstrapKey)
+	id, err := nodekey.PeerID(bootstrapKey)
 	c.check(err)
 	c.Settings = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + c.dir, "GP_NETWORK=" + Network, "GP_PRICEURL=" + server.URL,

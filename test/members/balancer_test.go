@@ -18,9 +18,9 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
-	gossipnode "github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/client"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/forge"
 	"github.com/gossip-price/gossip-price/test/message"
@@ -164,7 +164,7 @@ func TestReadersBehindABalancerMoveOnFromAFormerMember(t *testing.T) {
 func TestFormerMemberInAllowedPeersStaysReady(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, 3, 2)
-	id, err := gossipnode.PeerID(forge.Keys(t, 4)[1]) // the key of c.Nodes[1]
+	id, err := nodekey.PeerID(forge.Keys(t, 4)[1]) // the key of c.Nodes[1]
 	must(t, err)
 	c.Settings = append(c.Settings, fmt.Sprint("GP_ALLOWEDPEERS=", id))
 	left, _ := startLeaving(t, c)

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/forge"
@@ -115,7 +115,7 @@ func startNetwork(t *testing.T, program string, p1Settings []string) *network {
 			continue
 		}
 		n.addPublic(hosts[i], i+1)
-		id, err := node.PeerID(key)
+		id, err := nodekey.PeerID(key)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -33,6 +33,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/node/relay"
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/forge"
@@ -64,7 +65,7 @@ func startOracle(t *testing.T, feeds func(node string) string) *oracle {
 	var signers, listen, urls []string
 	var peers []peer.AddrInfo
 	for i, key := range members {
-		id, err := node.PeerID(key)
+		id, err := nodekey.PeerID(key)
 		must(t, err)
 		signers = append(signers, key.Address().String())
 		listen = append(listen, fmt.Sprint("/ip4/127.0.0.1/tcp/", cluster.FreePort(t)))

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
@@ -70,7 +70,7 @@ func (r *recorder) preset() {
 func (r *recorder) heartbeatSettings(c *cluster.Cluster, name string) map[string]string {
 	listener, err := signing.GenerateKey()
 	r.must(err)
-	id, err := node.PeerID(listener)
+	id, err := nodekey.PeerID(listener)
 	r.must(err)
 	c.Settings = append(c.Settings, fmt.Sprint("GP_ALLOWEDPEERS=", id))
 	c.StartAll()

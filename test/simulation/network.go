@@ -37,6 +37,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
@@ -257,7 +258,7 @@ func (n *Network) peers(filter func(number int) bool) []peer.AddrInfo {
 	n.T.Helper()
 	var list []peer.AddrInfo
 	for _, other := range n.Nodes {
-		id, err := node.PeerID(other.key)
+		id, err := nodekey.PeerID(other.key)
 		n.check(err)
 		if filter == nil || filter(other.Number) {
 			list = append(list, peer.AddrInfo{ID: id, Addrs: []multiaddr.Multiaddr{listen(other.Number)}})

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // SetRoster sets the authoritative roster, which the audit uses to verify rows. It is not given to any node.
@@ -37,7 +37,7 @@ func (n *Node) admission() func(peer.ID) bool {
 	}
 	return func(id peer.ID) bool {
 		policy := n.policy.Load()
-		address, err := node.PeerAddress(id)
+		address, err := nodekey.PeerAddress(id)
 		return policy != nil && err == nil && policy.Admits(address, n.Now())
 	}
 }

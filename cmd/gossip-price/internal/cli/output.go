@@ -14,7 +14,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // maxLines is the capacity of a Queue.
@@ -92,7 +92,7 @@ func (e *Env) Logger(level slog.Level, format string) *slog.Logger {
 			a.Value = slog.TimeValue(a.Value.Time().UTC())
 		}
 		if id, ok := a.Value.Any().(peer.ID); ok { // identify nodes by address, as everywhere else
-			if address, err := node.PeerAddress(id); err == nil {
+			if address, err := nodekey.PeerAddress(id); err == nil {
 				a.Value = slog.StringValue(address.Short())
 			}
 		}

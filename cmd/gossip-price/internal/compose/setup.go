@@ -16,8 +16,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
-	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // nodes lists the services that sign prices.
@@ -77,7 +77,7 @@ func rejectPublished(cfg *config.Config) error {
 		}
 	}
 	for _, peer := range cfg.BootstrapAddr {
-		if address, _ := node.PeerAddress(peer.ID); health.DevelopmentKey(address) {
+		if address, _ := nodekey.PeerAddress(peer.ID); health.DevelopmentKey(address) {
 			return publishedError("GP_BOOTSTRAPADDR")
 		}
 	}
@@ -134,7 +134,7 @@ func (v volumes) writeBootstrapAddr() error {
 	if err != nil {
 		return err
 	}
-	id, err := node.PeerID(key)
+	id, err := nodekey.PeerID(key)
 	if err != nil {
 		return err
 	}

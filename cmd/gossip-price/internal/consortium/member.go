@@ -13,7 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/input"
-	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // member is the content of a member line, the only thing that a party publishes about its node:
@@ -40,7 +40,7 @@ var (
 func MemberLine(name string, key signing.Key, host string) (string, error) {
 	line := name + "=" + key.Address().String()
 	if host != "" {
-		id, err := node.PeerID(key)
+		id, err := nodekey.PeerID(key)
 		if err != nil {
 			return "", err
 		}
@@ -133,7 +133,7 @@ func ownerOf(endpoint string) signing.Address {
 	if err != nil {
 		return signing.Address{}
 	}
-	address, _ := node.PeerAddress(info.ID)
+	address, _ := nodekey.PeerAddress(info.ID)
 	return address
 }
 

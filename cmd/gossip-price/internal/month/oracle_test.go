@@ -38,6 +38,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/node/relay"
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/forge"
@@ -70,7 +71,7 @@ func startOracle(b *testing.B, nodes int) *oracle {
 	var signers []string
 	var peers []peer.AddrInfo
 	for _, key := range members {
-		id, err := node.PeerID(key)
+		id, err := nodekey.PeerID(key)
 		must(b, err)
 		listen := multiaddr.StringCast(fmt.Sprint("/ip4/127.0.0.1/tcp/", freePort(b)))
 		peers = append(peers, peer.AddrInfo{ID: id, Addrs: []multiaddr.Multiaddr{listen}})

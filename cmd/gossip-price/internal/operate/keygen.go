@@ -13,7 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/consortium"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // KeygenCommand returns the keygen command.
@@ -105,7 +105,7 @@ func keygen(ctx context.Context, env *cli.Env, f keygenFlags) error {
 	if err != nil {
 		return err
 	}
-	id, err := node.PeerID(key)
+	id, err := nodekey.PeerID(key)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/node"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // nodeSignTimeout is how long a node with the default rounds waits for a signature (nodekey.NodeTimeout).
@@ -14,7 +14,7 @@ const nodeSignTimeout = 2 * time.Second
 
 // openNodeKey opens a remote key, and fails if it signs too slowly for a node.
 func openNodeKey(ctx context.Context, location string) (signing.Key, error) {
-	key, err := node.OpenRemoteKey(ctx, location)
+	key, err := nodekey.Open(ctx, location, nodekey.Patient)
 	if err != nil {
 		return key, err
 	}
