@@ -52,7 +52,7 @@ func TestComposePsqlCanSaveItsHistory(t *testing.T) {
 	for _, file := range []string{
 		"docker-compose.yaml",
 		"node/org/template/docker-compose.yaml",
-		"cmd/gossip-price/internal/consortium/template/docker-compose.yaml",
+		"node/org/consortium/template/docker-compose.yaml",
 	} {
 		database := regexp.MustCompile(`\n  db:\n(?:    .*\n)+`).FindString(withoutComments(t, file))
 		wantLines(t, database, `PSQL_HISTORY: /tmp/\w+`, `tmpfs: \[.*, /tmp\]`)

@@ -95,7 +95,7 @@ func testFiles(t *testing.T, patterns ...string) []string {
 // The unit that 'org join' writes must be sandboxed like the one in deploy.
 func TestJoinedUnitIsSandboxed(t *testing.T) {
 	t.Parallel()
-	joined := read(t, "cmd/gossip-price/internal/consortium/template/gossip-price.service")
+	joined := read(t, "node/org/consortium/template/gossip-price.service")
 	_, sandbox, _ := strings.Cut(read(t, "deploy/systemd/gossip-price.service"), "LimitNOFILE")
 	directives := regexp.MustCompile(`(?m)^[A-Z]\w+=.*$`).FindAllString(sandbox, -1)
 	if len(directives) < 20 {

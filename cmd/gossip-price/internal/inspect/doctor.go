@@ -12,12 +12,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/consortium"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/doctor"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/org/consortium"
 )
 
 // DoctorCommand returns the doctor command.

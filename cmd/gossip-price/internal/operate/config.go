@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/consortium"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/node/org/consortium"
 )
 
 // ConfigCommand returns the config command.

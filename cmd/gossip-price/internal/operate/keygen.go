@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/consortium"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
+	"github.com/gossip-price/gossip-price/node/org/consortium"
 )
 
 // KeygenCommand returns the keygen command.
