@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/internal/atomicfile"
 )
 
 func (d *devnet) rosterFile() string { return filepath.Join(d.Data, "roster.txt") }
@@ -45,7 +46,7 @@ func (d *devnet) writeRoster(started time.Time) error {
 	if err != nil {
 		return err
 	}
-	if err := global.ReplaceFile(d.rosterFile(), ".devnet", []byte(d.quorumLines(started)+members), 0o644); err != nil {
+	if err := atomicfile.Write(d.rosterFile(), []byte(d.quorumLines(started)+members), 0o644); err != nil {
 		return fmt.Errorf("write roster: %w", err)
 	}
 	return nil

@@ -1,13 +1,16 @@
 package org
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/google/renameio/v2"
+
+	"github.com/gossip-price/gossip-price/node/internal/atomicfile"
 )
 
 const (
@@ -99,17 +102,10 @@ func writeMounted(path, text string) error {
 	return replaceFile(path, text, mountedMode)
 }
 
-// replaceFile replaces a file atomically, so that nodes never read a partial file. Unlike global.ReplaceFile, it
-// overrides the umask before the file appears, because the nodes may run as a different user.
+// replaceFile replaces a file atomically, so that nodes never read a partial file. It overrides the umask before the
+// file appears, because the nodes may run as a different user.
 func replaceFile(path, text string, mode fs.FileMode) error {
-	temporary := filepath.Join(filepath.Dir(path), ".new-"+rand.Text())
-	if err := writeFile(temporary, text, mode); err != nil {
-		return err
-	}
-	if err := os.Rename(temporary, path); err != nil {
-		return errors.Join(err, os.Remove(temporary))
-	}
-	return nil
+	return atomicfile.Write(path, []byte(text), mode, renameio.IgnoreUmask())
 }
 
 // writeFile creates and syncs a new file. On error, it removes the partial file.

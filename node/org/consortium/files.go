@@ -1,7 +1,6 @@
 package consortium
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/internal/atomicfile"
 )
 
 // file is a file or directory to create.
@@ -61,7 +60,7 @@ func (f file) create(dir string) error {
 func replaceFiles(dir string, files []file) error {
 	for _, f := range files {
 		target := filepath.Join(dir, f.name)
-		if err := global.ReplaceFile(target, "."+rand.Text(), []byte(f.text), f.mode); err != nil {
+		if err := atomicfile.Write(target, []byte(f.text), f.mode); err != nil {
 			return fmt.Errorf("replace %s: %w", target, err)
 		}
 	}

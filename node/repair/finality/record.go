@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/atomicfile"
 )
 
 // MaxUnsettled is the most ranges that a statement may list.
@@ -118,7 +118,7 @@ func (r *Record) Save() error {
 	defer r.mu.Unlock()
 	data, err := json.Marshal(r.state)
 	if err == nil {
-		err = global.ReplaceFile(r.path, ".new", data, 0o600)
+		err = atomicfile.Write(r.path, data, 0o600)
 	}
 	if err != nil {
 		return fmt.Errorf("save unsettled attestations: %w", err)

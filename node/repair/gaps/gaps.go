@@ -20,6 +20,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/internal/atomicfile"
 )
 
 const (
@@ -279,7 +280,7 @@ func (f *Finder) save() error {
 	if err != nil {
 		return err
 	}
-	if err := global.ReplaceFile(f.Path, ".new", data, 0o600); err != nil {
+	if err := atomicfile.Write(f.Path, data, 0o600); err != nil {
 		return err
 	}
 	f.saved = gaps

@@ -16,7 +16,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/params"
 
-	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/internal/atomicfile"
 )
 
 const secondsPerDay = 24 * 60 * 60
@@ -97,7 +97,7 @@ func (l *Ledger) read() (*big.Int, error) {
 
 func (l *Ledger) write(total *big.Int, nonce uint64, reserved *big.Int) error {
 	line := fmt.Appendln(nil, l.day, 0, total, 0, nonce, reserved) // the zeros are part of the stored format
-	return global.ReplaceFile(l.path(), ".new", line, 0o666)
+	return atomicfile.Write(l.path(), line, 0o666)
 }
 
 // Format formats wei as an amount of the native token, with nine decimals.
