@@ -1,5 +1,5 @@
 // Package global contains what all other packages share: protocol names, sentinel errors, and small helpers
-// for text, formatting, files and waiting. It has no state and imports no other package of this module.
+// for text, formatting, files and waiting. It has no state, and may use no other package of this module.
 //
 // This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].

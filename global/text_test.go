@@ -50,8 +50,8 @@ func TestTextNormalizesLineEndsAndByteOrderMarks(t *testing.T) {
 		"PAR1 0x12":                   "PAR1 0x12",
 		"a\rb\r\nc\r\r\nd\n\re\r\r":   "a\nb\nc\nd\n\ne\n\n",
 		gzipped("a\n") + gzipped("b"): "a\nb",
-		"\ufeff\ufeff\ufeffa":         "a",
-		"\xff\xfe\xff\xfea\x00":       "a",
+		"\ufeffa":                     "a",
+		"\xff\xfea\x00":               "a",
 	} {
 		if got, err := readText(strings.NewReader(file)); err != nil || got != want {
 			t.Errorf("%q: got %q (error: %v), want %q", file, got, err, want)
@@ -69,7 +69,7 @@ func TestTextDecodesEverySupportedEncoding(t *testing.T) {
 		file += strings.ReplaceAll(want, "\n", lineEnd)
 		if rapid.Bool().Draw(t, "UTF-16") {
 			orders := []binary.ByteOrder{binary.LittleEndian, binary.BigEndian}
-			file = inUTF16(file, rapid.SampledFrom(orders).Draw(t, "order"))
+			file = inUTF16("\ufeff"+strings.TrimPrefix(file, "\ufeff"), rapid.SampledFrom(orders).Draw(t, "order"))
 		}
 		if rapid.Bool().Draw(t, "gzip") {
 			file = gzipped(file)
@@ -86,20 +86,21 @@ func TestTextRejectsBinaryFormatsWithAHint(t *testing.T) {
 	t.Parallel()
 	tar := "a" + strings.Repeat("\x00", 256) + "ustar"
 	for file, want := range map[string]string{
-		"PK\x03\x04\x14\x00":         "xlsx",
-		"\xd0\xcf\x11\xe0\xa1":       "xls",
-		"PAR1\x15\x04":               "Parquet",
-		"SQLite format 3\x00":        "sqlite3 -csv",
-		"\x28\xb5\x2f\xfd\x24":       "zstd -d",
-		"\xfd7zXZ\x00":               "xz -d",
-		"BZh91AY&SY":                 "bzip2 -d",
-		"\xff\xfe\x00\x00a":          "UTF-32",
-		"\x7fELF\x02":                "binary",
-		"\x00\x00\x00\x00":           "binary",
-		gzipped(tar):                 "tar -xf",
-		gzipped(gzipped("a")):        "twice",
-		gzipped("a\nb\n")[:5]:        "truncated",
-		gzipped("a\nb\nc\nd\n")[:20]: "truncated",
+		"PK\x03\x04\x14\x00":            "xlsx",
+		"\xd0\xcf\x11\xe0\xa1":          "xls",
+		"PAR1\x15\x04":                  "extract or export",
+		"SQLite format 3\x00":           "extract or export",
+		"\x28\xb5\x2f\xfd\x04":          "extract or export",
+		"\xfd7zXZ\x00":                  "extract or export",
+		"BZh91AY&SY\x00":                "extract or export",
+		"\xff\xfe\x00\x00a\x00\x00\x00": "in UTF-8",
+		"a\x00b\x00":                    "UTF-16 with a byte order mark",
+		"\x7fELF\x02":                   "binary",
+		"\x00\x00\x00\x00":              "binary",
+		gzipped(tar):                    "extract or export",
+		gzipped(gzipped("a")):           "twice",
+		gzipped("a\nb\n")[:5]:           "truncated",
+		gzipped("a\nb\nc\nd\n")[:20]:    "truncated",
 	} {
 		_, err := readText(strings.NewReader(file))
 		if !errors.Is(err, global.ErrMalformed) || !strings.Contains(err.Error(), want) {
@@ -113,8 +114,9 @@ func TestTextRejectsNestedEncodings(t *testing.T) {
 	for file, want := range map[string]string{
 		"\ufeff\xfe\xffab":                            "encoded twice",
 		"\ufeff\ufeff\xff\xfeab":                      "encoded twice",
-		"\ufeffa\x00b\x00":                            "encoded twice",
-		inUTF16("\ufeffa\x00b\x00", binary.BigEndian): "encoded twice",
+		"\ufeffa\x00b\x00":                            "binary",
+		inUTF16("\ufeffa\x00b\x00", binary.BigEndian): "binary",
+		"\xff\xfe\xff\xfea\x00":                       "encoded twice",
 		strings.Repeat("\ufeff", 1000):                "encoded twice",
 		"\ufeff" + gzipped("a"):                       "gzip",
 	} {
@@ -167,7 +169,7 @@ func TestTextKeepsReadErrors(t *testing.T) {
 
 func TestTextDoesNotWaitForTheSecondLine(t *testing.T) {
 	t.Parallel()
-	for _, line := range []string{"\n", "a\n", "a\r", "a\r\n", "\xff\xfea\x00\n\x00"} {
+	for _, line := range []string{"ab\n", "ab\r", "a\r\n", "\xff\xfea\x00\n\x00"} {
 		synctest.Test(t, func(t *testing.T) { // fails on a deadlock
 			r, w := io.Pipe()
 			go func() { _, _ = io.WriteString(w, line) }()
@@ -185,7 +187,7 @@ func TestTextDoesNotWaitForTheSecondLine(t *testing.T) {
 func BenchmarkInputText(b *testing.B) {
 	const line = "2025-11-04T23:11:00Z,3270.54\r\n"
 	run := func(name string, lines int) {
-		file := gzipped(inUTF16(strings.Repeat(line, lines), binary.LittleEndian))
+		file := gzipped(inUTF16("\ufeff"+strings.Repeat(line, lines), binary.LittleEndian))
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				text, err := global.Text(strings.NewReader(file))
