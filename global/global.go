@@ -8,6 +8,7 @@ package global
 import (
 	"context"
 	"errors"
+	"regexp"
 	"time"
 )
 
@@ -36,6 +37,17 @@ var (
 	// ErrUsage is returned when a command or a function is given invalid arguments.
 	ErrUsage = errors.New("usage error")
 )
+
+// NetworkRule describes valid network names, for use in error messages.
+const NetworkRule = "1 to 32 of a-z, 0-9 and -, not beginning with -, and not 'prices'"
+
+var networkName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`)
+
+// ValidNetwork reports whether name is a valid network name. "prices" is reserved because that network's
+// journal would collide with the embedded database, prices.db.
+func ValidNetwork(name string) bool {
+	return name != "prices" && networkName.MatchString(name)
+}
 
 // DHTPrefix returns the protocol prefix that separates a network's DHT from all others.
 func DHTPrefix(network string) string { return "/" + Name + "/" + Version + "/" + network }

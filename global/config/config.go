@@ -11,7 +11,6 @@ package config
 import (
 	"log/slog"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -144,17 +143,6 @@ func (c Config) StoreURL() string {
 // EmbeddedStore returns the file path from a sqlite:FILE URL. For any other URL, ok is false.
 func EmbeddedStore(storeURL string) (file string, ok bool) {
 	return strings.CutPrefix(storeURL, embeddedScheme)
-}
-
-// NetworkRule describes valid network names, for use in error messages.
-const NetworkRule = "1 to 32 of a-z, 0-9 and -, not beginning with -, and not 'prices'"
-
-var networkName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`)
-
-// ValidNetwork reports whether name is a valid network name. "prices" is reserved because that network's
-// journal would collide with the embedded database, prices.db.
-func ValidNetwork(name string) bool {
-	return name != "prices" && networkName.MatchString(name)
 }
 
 // String returns only the network name, so that a Config printed or logged by mistake never leaks a secret,

@@ -16,6 +16,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -38,8 +39,8 @@ func oneOf[T ~string](words ...T) func(string) (T, error) {
 // parseNetwork rejects upper case instead of converting it, because the name is signed, and contracts and SQL
 // compare it exactly.
 func parseNetwork(text string) (string, error) {
-	if !ValidNetwork(text) {
-		return "", errors.New("want " + NetworkRule)
+	if !global.ValidNetwork(text) {
+		return "", errors.New("want " + global.NetworkRule)
 	}
 	return text, nil
 }

@@ -78,8 +78,8 @@ func New(o Options) (Organisation, error) {
 
 func (o Options) check() error {
 	switch {
-	case !config.ValidNetwork(o.Name):
-		return fmt.Errorf("%w: invalid network name %q: expected %s", global.ErrUsage, o.Name, config.NetworkRule)
+	case !global.ValidNetwork(o.Name):
+		return fmt.Errorf("%w: invalid network name %q: expected %s", global.ErrUsage, o.Name, global.NetworkRule)
 	case o.Nodes < MinNodes || o.Nodes > MaxNodes:
 		return fmt.Errorf("%w: --nodes must be between %d and %d, got %d", global.ErrUsage, MinNodes, MaxNodes, o.Nodes)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -47,7 +47,7 @@ func (r *review) twinSamples() string {
 		_, pairErr := price.ParsePair(name)
 		switch {
 		case slices.Contains(networks, name), slices.Contains(pairs, name):
-		case config.ValidNetwork(name) && len(networks) < maxNamed:
+		case global.ValidNetwork(name) && len(networks) < maxNamed:
 			networks = append(networks, name)
 		case pairErr == nil && len(pairs) < maxNamed:
 			pairs = append(pairs, name)

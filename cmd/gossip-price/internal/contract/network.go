@@ -14,7 +14,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/org"
@@ -110,8 +109,8 @@ func (n *networkFlags) readSource(source string, now time.Time) (org.Network, er
 }
 
 func (n *networkFlags) validate() error {
-	if n.set.Changed("network") && !config.ValidNetwork(n.name) {
-		return fmt.Errorf("invalid --network: expected %s", config.NetworkRule)
+	if n.set.Changed("network") && !global.ValidNetwork(n.name) {
+		return fmt.Errorf("invalid --network: expected %s", global.NetworkRule)
 	}
 	if n.set.Changed("quorum") && (n.quorum < 1 || n.quorum > roster.MaxQuorum) {
 		return fmt.Errorf("--quorum must be from 1 to %d, got %d", roster.MaxQuorum, n.quorum)

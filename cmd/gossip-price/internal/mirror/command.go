@@ -159,8 +159,8 @@ func (f *flags) parse(env *cli.Env, cfg *config.Config, url string) (m *mirror, 
 		return nil, errors.New("--signers is required: pass the network's directory or roster file")
 	case f.network == "":
 		return nil, errors.New("--network is required: pass the nodes' GP_NETWORK, or devnet for a devnet")
-	case !config.ValidNetwork(f.network):
-		return nil, fmt.Errorf("--network must be %s", config.NetworkRule)
+	case !global.ValidNetwork(f.network):
+		return nil, fmt.Errorf("--network must be %s", global.NetworkRule)
 	case url == "":
 		return nil, errors.New("--database is required: pass postgres://... or sqlite:FILE")
 	case f.follow && slices.Contains(f.from, "-"):

@@ -24,7 +24,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/rows"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -280,7 +279,7 @@ func (c *rowChecker) checkRow(out io.Writer, entry *rows.Entry) error {
 
 // recordNetwork remembers the first valid network name. It is validated because the summary prints it.
 func (c *rowChecker) recordNetwork(name string) {
-	if c.network == "" && config.ValidNetwork(name) {
+	if c.network == "" && global.ValidNetwork(name) {
 		c.network = name
 	}
 }
@@ -299,8 +298,8 @@ func (c *rowChecker) verifyRow(entry *rows.Entry) error {
 
 func (c *rowChecker) verifyNetwork(name string) error {
 	isExcluded := c.flags.network != "" && name != c.flags.network
-	if isExcluded || !config.ValidNetwork(name) {
-		return fmt.Errorf("wrong network %.40q, expected %s", name, cmp.Or(c.network, config.NetworkRule))
+	if isExcluded || !global.ValidNetwork(name) {
+		return fmt.Errorf("wrong network %.40q, expected %s", name, cmp.Or(c.network, global.NetworkRule))
 	}
 	if name != c.network {
 		return fmt.Errorf("%w (found %q and %q)", errMixedNetworks, c.network, name)
