@@ -21,7 +21,6 @@ import (
 	"golang.org/x/term"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/compose"
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/contract"
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/inspect"
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/mirror"
@@ -137,7 +136,7 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 		verify.Command(env), inspect.DoctorCommand(env), inspect.HealthcheckCommand(), p.versionCommand())
 	addGroup(root, "operate", "Operate:",
 		operate.OrgCommand(env), contract.Command(env), operate.KeygenCommand(env),
-		operate.ConfigCommand(env), operate.MigrateCommand(env), prune.Command(env), compose.Command(env))
+		operate.ConfigCommand(env), operate.MigrateCommand(env), prune.Command(env), operate.ComposeCommand(env))
 	root.SetHelpCommandGroupID("operate")
 	root.SetCompletionCommandGroupID("operate")
 	root.InitDefaultCompletionCmd()

@@ -16,7 +16,7 @@ import (
 const publishedPassword = "development"
 
 // createPasswords generates the missing passwords. A password in .env takes their place, and is never stored.
-func (v volumes) createPasswords() error {
+func (v Volumes) createPasswords() error {
 	for _, variable := range []string{"POSTGRES_PASSWORD", "NODE_DB_PASSWORD", "GRAFANA_PASSWORD"} {
 		if os.Getenv(variable) == publishedPassword {
 			return publishedError(variable)
@@ -33,7 +33,7 @@ func (v volumes) createPasswords() error {
 	return errors.Join(v.writePassfile("owner"), v.writePassfile("node"))
 }
 
-func (v volumes) writePassfile(user string) error {
+func (v Volumes) writePassfile(user string) error {
 	password, err := os.ReadFile(v.password(user))
 	if err != nil {
 		return err
@@ -41,9 +41,9 @@ func (v volumes) writePassfile(user string) error {
 	return write(v.passfile(user), "*:*:*:*:"+string(password))
 }
 
-// prepareMigration lets migrate log in to a database whose owner may have the published password. migrate itself sets
+// PrepareMigration lets migrate log in to a database whose owner may have the published password. migrate itself sets
 // the password of the nodes' role.
-func (v volumes) prepareMigration(ctx context.Context, log io.Writer) error {
+func (v Volumes) PrepareMigration(ctx context.Context, log io.Writer) error {
 	ownerURL := os.Getenv("GP_DATABASEURL")
 	if !exists(v.passfile("owner")) {
 		// An upgrade migrates before the first setup. Both passwords must stay, because the old nodes are still running.

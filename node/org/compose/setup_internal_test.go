@@ -39,11 +39,11 @@ func must[T any](value T, err error) T {
 }
 
 // newVolumes returns empty volumes, and clears the settings.
-func newVolumes(t *testing.T) volumes {
+func newVolumes(t *testing.T) Volumes {
 	for _, name := range []string{"GP_NETWORK", "GP_SIGNERS", "GP_MINIMUMSIGNERCOUNT", "POSTGRES_PASSWORD"} {
 		t.Setenv(name, "")
 	}
-	v := volumes(t.TempDir())
+	v := Volumes(t.TempDir())
 	for _, file := range []string{v.roster(), v.password("owner"), v.password("node"), v.password("grafana")} {
 		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 			t.Fatal(err)
@@ -52,16 +52,16 @@ func newVolumes(t *testing.T) volumes {
 	return v
 }
 
-func setUp(t *testing.T, v volumes, at time.Time) (log string) {
+func setUp(t *testing.T, v Volumes, at time.Time) (log string) {
 	t.Helper()
 	var out strings.Builder
-	if err := v.setUp(t.Context(), &out, at); err != nil {
+	if err := v.SetUp(t.Context(), &out, at); err != nil {
 		t.Fatal(err)
 	}
 	return out.String()
 }
 
-func (v volumes) files() map[string]string {
+func (v Volumes) files() map[string]string {
 	files := map[string]string{}
 	_ = filepath.WalkDir(string(v), func(path string, entry fs.DirEntry, _ error) error {
 		if !entry.IsDir() {
@@ -72,14 +72,14 @@ func (v volumes) files() map[string]string {
 	return files
 }
 
-func (v volumes) addresses() (list []signing.Address) {
+func (v Volumes) addresses() (list []signing.Address) {
 	for _, service := range nodes {
 		list = append(list, must(v.keyOf(service)).Address())
 	}
 	return list
 }
 
-func wantTerm(t *testing.T, v volumes, round time.Time, quorum int, members []signing.Address) {
+func wantTerm(t *testing.T, v Volumes, round time.Time, quorum int, members []signing.Address) {
 	t.Helper()
 	want := roster.Term{Members: slices.SortedFunc(slices.Values(members), signing.Address.Compare), Quorum: quorum}
 	if got := must(roster.Open(v.roster(), 0, now)).Current().At(round); !got.Equal(want) {
@@ -120,7 +120,7 @@ func TestSetupKeepsWhatAnEarlierRunWrote(t *testing.T) { //nolint:paralleltest /
 }
 
 // runOldNode leaves a journal open. The node once had a quorum of 2, and has a certificate for the given round.
-func runOldNode(t *testing.T, v volumes, service string, old *storetest.Network, round consensus.Round) *store.Journal {
+func runOldNode(t *testing.T, v Volumes, service string, old *storetest.Network, round consensus.Round) *store.Journal {
 	j := must(store.OpenJournal(t.Context(), v.path("nodes", service, network+".db"), network, slog.New(slog.DiscardHandler)))
 	t.Cleanup(func() { _ = j.Close() })
 	must(j.Begin(t.Context(), store.Term{Roster: old.Term().Roster, Quorum: 2}, round-6000))
@@ -141,7 +141,7 @@ func TestOldKeysKeepTheRoundsThatTheySigned(t *testing.T) { //nolint:paralleltes
 	_ = ahead.Close()
 	for range 2 { // the second run finds the eras already ended, as after a crash
 		_ = os.Remove(v.roster())
-		if err := v.handOver(t.Context(), io.Discard); err != nil {
+		if err := v.HandOver(t.Context(), io.Discard); err != nil {
 			t.Fatal(err)
 		}
 		wantTerm(t, v, time.Unix(0, 0), 2, old.Term().Roster)
@@ -208,7 +208,7 @@ func TestSetupRejectsUnsafeSettings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			v := newVolumes(t)
 			t.Setenv(name, value)
-			err := v.setUp(t.Context(), io.Discard, now)
+			err := v.SetUp(t.Context(), io.Discard, now)
 			if err == nil || !strings.Contains(err.Error(), name) || exists(v.roster()) {
 				t.Fatalf("got %v (roster written: %t), want an error that names %s", err, exists(v.roster()), name)
 			}

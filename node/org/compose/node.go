@@ -16,8 +16,8 @@ import (
 
 var errNotSetUp = errors.New("run 'docker-compose up -d' once, without --no-deps")
 
-// runNode replaces this process with a node, once setup has created the files that the node needs.
-func (v volumes) runNode(ctx context.Context, log io.Writer) error {
+// RunNode replaces this process with a node, once setup has created the files that the node needs.
+func (v Volumes) RunNode(ctx context.Context, log io.Writer) error {
 	cfg, err := config.LoadWithoutRoster()
 	if err != nil {
 		return err
@@ -43,7 +43,7 @@ func needsBootstrapAddr(cfg *config.Config) bool {
 }
 
 // checkFiles checks the generated files that the user's own settings don't replace.
-func (v volumes) checkFiles(cfg *config.Config) error {
+func (v Volumes) checkFiles(cfg *config.Config) error {
 	for _, file := range []struct {
 		path   string
 		needed bool

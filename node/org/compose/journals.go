@@ -18,7 +18,7 @@ import (
 // readJournals returns the members that the nodes had before they had a roster file, and the start of the last round that
 // they signed. Both are zero for a new cluster. The quorum is the lowest one that was used, because nodes change theirs
 // at different times.
-func (v volumes) readJournals(ctx context.Context, network string) (past lines, last time.Time, err error) {
+func (v Volumes) readJournals(ctx context.Context, network string) (past lines, last time.Time, err error) {
 	eras, err := v.endEras(ctx, network)
 	if err != nil {
 		return lines{}, time.Time{}, err
@@ -44,7 +44,7 @@ func (v volumes) readJournals(ctx context.Context, network string) (past lines, 
 
 // endEras ends each journal's current era with the last round that any of them has a certificate for, and returns all
 // eras. The round in progress therefore goes to the new keys, unless the old ones have signed it.
-func (v volumes) endEras(ctx context.Context, network string) (eras []store.Era, err error) {
+func (v Volumes) endEras(ctx context.Context, network string) (eras []store.Era, err error) {
 	journals, err := v.openJournals(ctx, network)
 	defer func() {
 		for _, journal := range journals {
@@ -69,7 +69,7 @@ func (v volumes) endEras(ctx context.Context, network string) (eras []store.Era,
 }
 
 // openJournals opens and locks the journals that exist. The caller must close them, even after an error.
-func (v volumes) openJournals(ctx context.Context, network string) (journals []*store.Journal, err error) {
+func (v Volumes) openJournals(ctx context.Context, network string) (journals []*store.Journal, err error) {
 	for _, service := range nodes {
 		path := v.path("nodes", service, network+".db")
 		if !exists(path) {

@@ -10,22 +10,21 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
-	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/devkeys"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
 )
 
 // nodes lists the services that sign prices.
 var nodes = []string{"node1", "node2", "node3", "node4"}
 
-// setUp creates the files that the services need. Each file is written atomically and a secret is never replaced, so a
+// SetUp creates the files that the services need. Each file is written atomically and a secret is never replaced, so a
 // later run completes an interrupted one.
-func (v volumes) setUp(ctx context.Context, log io.Writer, now time.Time) error {
+func (v Volumes) SetUp(ctx context.Context, log io.Writer, now time.Time) error {
 	cfg, err := config.LoadWithoutRoster()
 	if err != nil {
 		return err
@@ -49,12 +48,12 @@ func (v volumes) setUp(ctx context.Context, log io.Writer, now time.Time) error 
 	if err := v.createRoster(ctx, log, cfg.Network, wanted); !errors.Is(err, global.ErrInUse) {
 		return err
 	}
-	return nil // handOver creates it
+	return nil // HandOver creates it
 }
 
-// handOver creates the roster that setUp couldn't. Compose 1.29 runs setUp while the old nodes are still signing, and
+// HandOver creates the roster that SetUp couldn't. Compose 1.29 runs setUp while the old nodes are still signing, and
 // replaces them only afterward. The new nodes wait for the roster, so they leave their journals unlocked.
-func (v volumes) handOver(ctx context.Context, log io.Writer) error {
+func (v Volumes) HandOver(ctx context.Context, log io.Writer) error {
 	cfg, err := config.LoadWithoutRoster()
 	if err != nil || hasOwnRoster(&cfg) || exists(v.roster()) {
 		return err
@@ -71,13 +70,13 @@ func hasOwnRoster(cfg *config.Config) bool { return len(cfg.Signers) > 0 || cfg.
 // rejectPublished rejects settings that would make the nodes trust a key that anyone can use.
 func rejectPublished(cfg *config.Config) error {
 	for _, signer := range cfg.Signers {
-		if health.DevelopmentKey(signer) {
+		if devkeys.Has(signer) {
 			return fmt.Errorf("%w. List the addresses of nodes that you added in EXTRA_SIGNERS",
 				publishedError("GP_SIGNERS"))
 		}
 	}
 	for _, peer := range cfg.BootstrapAddr {
-		if address, _ := nodekey.PeerAddress(peer.ID); health.DevelopmentKey(address) {
+		if address, _ := nodekey.PeerAddress(peer.ID); devkeys.Has(address) {
 			return publishedError("GP_BOOTSTRAPADDR")
 		}
 	}
@@ -89,14 +88,14 @@ func publishedError(variable string) error {
 }
 
 // wantedTerm returns the members and the quorum that the settings ask for.
-func (v volumes) wantedTerm(cfg *config.Config) (term, error) {
+func (v Volumes) wantedTerm(cfg *config.Config) (term, error) {
 	wanted := term{members: map[signing.Address]string{}}
 	extra, err := roster.ParseList(input.Trim(os.Getenv("EXTRA_SIGNERS")))
 	if err != nil {
 		return term{}, fmt.Errorf("EXTRA_SIGNERS: %w", err)
 	}
 	for _, address := range extra {
-		if health.DevelopmentKey(address) {
+		if devkeys.Has(address) {
 			return term{}, publishedError("EXTRA_SIGNERS")
 		}
 		wanted.members[address] = ""
@@ -113,9 +112,9 @@ func (v volumes) wantedTerm(cfg *config.Config) (term, error) {
 }
 
 // keyOf returns the key that the user gave a service, or else the one in its data directory, which it creates if needed.
-func (v volumes) keyOf(service string) (signing.Key, error) {
+func (v Volumes) keyOf(service string) (signing.Key, error) {
 	variable := strings.ToUpper(service) + "_PRIVATEKEY"
-	if !cli.IsSet(variable) {
+	if input.Trim(os.Getenv(variable)) == "" {
 		key, _, err := signing.LoadOrCreateKey(v.key(service))
 		return key, err
 	}
@@ -123,13 +122,13 @@ func (v volumes) keyOf(service string) (signing.Key, error) {
 	if err != nil {
 		return signing.Key{}, fmt.Errorf("%s: %w", variable, err)
 	}
-	if health.DevelopmentKey(own.PrivateKey.Address()) {
+	if devkeys.Has(own.PrivateKey.Address()) {
 		return signing.Key{}, publishedError(variable)
 	}
 	return own.PrivateKey, nil
 }
 
-func (v volumes) writeBootstrapAddr() error {
+func (v Volumes) writeBootstrapAddr() error {
 	key, err := v.keyOf("bootstrap")
 	if err != nil {
 		return err

@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/internal/atomicfile"
 )
 
 // write replaces a file atomically. Every user may read it, because Postgres and Grafana run as other users. What keeps
 // a password from a service is that it doesn't mount the volume.
-func write(path, text string) error { return global.ReplaceFile(path, ".tmp", []byte(text), 0o644) }
+func write(path, text string) error { return atomicfile.Write(path, []byte(text), 0o644) }
 
 func exists(path string) bool {
 	_, err := os.Stat(path)

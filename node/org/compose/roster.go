@@ -35,7 +35,7 @@ type lines struct {
 // createRoster writes the first roster. The members that the journals record keep the rounds that they have signed, and
 // no later one. The new members share the last of those rounds, or the nodes would report a lost quorum until it ends.
 // While a node is running, the error wraps global.ErrInUse.
-func (v volumes) createRoster(ctx context.Context, log io.Writer, network string, wanted term) error {
+func (v Volumes) createRoster(ctx context.Context, log io.Writer, network string, wanted term) error {
 	past, last, err := v.readJournals(ctx, network)
 	if err != nil {
 		return err
@@ -44,7 +44,7 @@ func (v volumes) createRoster(ctx context.Context, log io.Writer, network string
 }
 
 // updateRoster schedules a change if the roster ends with other members or another quorum than the wanted ones.
-func (v volumes) updateRoster(log io.Writer, wanted term, now time.Time) error {
+func (v Volumes) updateRoster(log io.Writer, wanted term, now time.Time) error {
 	text, err := os.ReadFile(v.roster())
 	if err != nil {
 		return err
@@ -65,7 +65,7 @@ func (v volumes) updateRoster(log io.Writer, wanted term, now time.Time) error {
 }
 
 // writeRoster writes a roster, if nodes can use it from the given time on.
-func (v volumes) writeRoster(log io.Writer, content lines, from time.Time) error {
+func (v Volumes) writeRoster(log io.Writer, content lines, from time.Time) error {
 	text := content.String()
 	parsed, err := roster.Parse(strings.NewReader(text), 0)
 	if err == nil {

@@ -1,0 +1,22 @@
+// Package compose implements the steps that the repository's docker-compose.yaml runs, so that each cluster has keys
+// and passwords of its own. It may use the settings, the roster, keys, the nodes' journals and the database's roles,
+// but never a running node.
+//
+// The steps are part of the binary because the image has no shell.
+package compose
+
+import "path/filepath"
+
+// Volumes is the directory under which docker-compose.yaml mounts the volumes. Each service mounts only those that it
+// may read.
+type Volumes string
+
+func (v Volumes) path(names ...string) string {
+	return filepath.Join(string(v), filepath.Join(names...))
+}
+
+func (v Volumes) roster() string              { return v.path("cluster", "roster.txt") }
+func (v Volumes) bootstrapAddr() string       { return v.path("cluster", "bootstrap.txt") }
+func (v Volumes) key(service string) string   { return v.path("nodes", service, "node.key") }
+func (v Volumes) password(user string) string { return v.path("passwords", user, "password") }
+func (v Volumes) passfile(user string) string { return v.path("passwords", user, "pgpass") }
