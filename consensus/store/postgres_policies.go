@@ -17,6 +17,11 @@ WHERE row_security_active('prices') AND (
 		AND EXISTS (SELECT FROM unnest(polroles) target WHERE target = 0 OR pg_has_role(target, 'USAGE'))
 ) IS NOT TRUE`
 
+// Restricted is implemented by the databases that Open and OpenReader return.
+type Restricted interface {
+	Restriction(ctx context.Context) (string, error)
+}
+
 // Restriction describes the row-level security that may hide prices from the current user. It returns "" if there
 // is none.
 func (p *prices) Restriction(ctx context.Context) (description string, err error) {

@@ -34,6 +34,27 @@ type Pace struct {
 	Heartbeat time.Duration // GP_HEARTBEAT; zero in a network without GP_DEVIATIONTHRESHOLD
 }
 
+// Infer fills in a missing interval with the shortest gap between the recent rounds that match q. With fewer than two
+// rounds, it uses fallback.
+func (p Pace) Infer(ctx context.Context, prices Lister, q Query, fallback time.Duration) (Pace, error) {
+	if p.Interval > 0 {
+		return p, nil
+	}
+	q.Limit = 100
+	page, err := prices.List(ctx, q)
+	var gaps []time.Duration
+	for i := 1; i < len(page.Rows); i++ {
+		if gap := page.Rows[i-1].RoundTime.Sub(page.Rows[i].RoundTime.Time); gap > 0 {
+			gaps = append(gaps, gap)
+		}
+	}
+	p.Interval = fallback
+	if len(gaps) > 0 {
+		p.Interval = slices.Min(gaps)
+	}
+	return p, err
+}
+
 // PaceOf returns the pace of a policy.
 func PaceOf(policy *consensus.Policy) Pace {
 	return Pace{Interval: policy.Interval, Heartbeat: policy.LongestPause() - policy.Interval}

@@ -204,11 +204,6 @@ func openPrices(ctx context.Context, url string) (store.Prices, error) {
 	return store.OpenReader(ctx, url)
 }
 
-// Restricted is implemented by the databases of package store.
-type Restricted interface {
-	Restriction(ctx context.Context) (string, error)
-}
-
 // chooseNetwork handles a database that doesn't contain the requested network. If the database has exactly
 // one network and the user named none, it switches to that network. Otherwise it lists the available ones. It
 // never overrides an explicit choice, so a script can't get another network's prices.
@@ -218,7 +213,7 @@ func (d *databaseSource) chooseNetwork(ctx context.Context) error {
 		return err
 	}
 	var restriction string
-	if db, ok := d.prices.(Restricted); ok && err == nil {
+	if db, ok := d.prices.(store.Restricted); ok && err == nil {
 		restriction, err = db.Restriction(ctx)
 	}
 	if restriction != "" {
@@ -253,7 +248,8 @@ func (d *databaseSource) List(ctx context.Context, q store.Query) (store.Page, e
 }
 
 func (d *databaseSource) Pairs(ctx context.Context) ([]api.Pair, error) {
-	timing, err := InferTiming(ctx, d.timing, d.prices, store.Query{Network: d.network})
+	q := store.Query{Network: d.network}
+	timing, err := d.timing.Infer(ctx, d.prices, q, config.Default().FetchPriceInterval)
 	if err != nil {
 		return nil, err
 	}
@@ -289,7 +285,8 @@ func (d *databaseSource) Series(ctx context.Context, pair price.Pair) (CandleSer
 	if err != nil {
 		return CandleSeries{}, err
 	}
-	timing, err := InferTiming(ctx, d.timing, d.prices, store.Query{Network: d.network, Pair: pair})
+	q := store.Query{Network: d.network, Pair: pair}
+	timing, err := d.timing.Infer(ctx, d.prices, q, config.Default().FetchPriceInterval)
 	return CandleSeries{Pair: pair, Pace: timing, Candles: d.series(timing).Candles}, err
 }
 

@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -55,27 +53,6 @@ func (t *TimingFlags) Resolve() (store.Pace, error) {
 	}
 	if heartbeatIsSetting && cfg.DeviationThreshold > 0 {
 		timing.Heartbeat = cfg.Heartbeat
-	}
-	return timing, err
-}
-
-// InferTiming fills in a missing interval with the shortest gap between the recent rounds that match q. With
-// fewer than two rounds, it uses the default interval.
-func InferTiming(ctx context.Context, timing store.Pace, prices store.Lister, q store.Query) (store.Pace, error) {
-	if timing.Interval > 0 {
-		return timing, nil
-	}
-	q.Limit = 100
-	page, err := prices.List(ctx, q)
-	var gaps []time.Duration
-	for i := 1; i < len(page.Rows); i++ {
-		if gap := page.Rows[i-1].RoundTime.Sub(page.Rows[i].RoundTime.Time); gap > 0 {
-			gaps = append(gaps, gap)
-		}
-	}
-	timing.Interval = config.Default().FetchPriceInterval
-	if len(gaps) > 0 {
-		timing.Interval = slices.Min(gaps)
 	}
 	return timing, err
 }

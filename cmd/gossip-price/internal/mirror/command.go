@@ -1,9 +1,4 @@
-// Package mirror implements the mirror command, which copies prices from untrusted sources into a database.
-//
-// Each scan reads a time range from a source (source.go), verifies the rows (scan.go), and inserts those whose pair
-// and round have no valid row yet (table.go). Scans can therefore overlap, repeat or be killed at any point. With
-// --follow, they repeat on a schedule (follow.go), a file records what they have read (bookmark.go), and the copy is
-// served over HTTP (api.go, status.go).
+// Package mirror implements the mirror command. It parses the flags, and leaves the copying to node/mirror.
 package mirror
 
 import (
@@ -11,22 +6,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
+	"os/signal"
 	"slices"
-	"sync"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
-	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/global/input"
 )
 
 const help = `Copy prices into Postgres or SQLite, verifying every row against a roster. A
@@ -82,7 +74,7 @@ func Command(env *cli.Env) *cobra.Command {
   gossip-price mirror --from prices.csv --signers roster.txt --network acme \
     --database postgres://USER:PASSWORD@localhost/gossip_price`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return run(c.Context(), env, &f, c.Flags()) },
+		RunE: func(c *cobra.Command, _ []string) error { return f.run(c.Context(), env, c.Flags()) },
 	}
 	set := c.Flags()
 	set.StringArrayVar(&f.from, "from", nil, "copy from this `URL|FILE`: a node, a database, an export, or - for stdin (repeatable)")
@@ -98,7 +90,7 @@ func Command(env *cli.Env) *cobra.Command {
 	return c
 }
 
-func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err error) {
+func (f *flags) run(ctx context.Context, env *cli.Env, set *pflag.FlagSet) error {
 	dir, err := cli.ExpandSigners(set)
 	if err != nil {
 		return err
@@ -111,78 +103,53 @@ func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err e
 	if err != nil {
 		return err
 	}
-	m, err := f.parse(env, &cfg, url)
+	o, err := f.parse(&cfg, url)
 	if err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
+	o.Stdin = env.Stdin
 	if dir.Settings != nil {
-		m.expected = cfg.Pairs
+		o.Expected = cfg.Pairs
 	}
 	if dir.Settings != nil || cli.IsSet("GP_PAIRS") {
-		m.listed = cfg.Pairs
+		o.Listed = cfg.Pairs
 	}
-	timing, err := f.timing.Resolve()
-	if err != nil {
+	if o.Pace, err = f.timing.Resolve(); err != nil {
 		return err
 	}
-	defer m.closeSources()
-	if err := m.openSources(ctx, url); err != nil {
-		return err
+	if !f.follow {
+		return Copy(ctx, o, env.Stdout, env.Stderr)
 	}
-	m.prices, err = store.Open(ctx, url)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, m.prices.Close()) }()
-	if m.databaseID, err = m.prices.Check(ctx); err != nil {
-		return err
-	}
-	if f.follow {
-		cfg.APIAddr = cmp.Or(f.addr, cfg.APIAddr)
-		m.bookmarkDir = bookmarkDir(url, cfg.DataDir)
-		if _, isFile := config.EmbeddedStore(url); !isFile { // a copy has the same ID, and may share the directory
-			m.databaseID += " " + config.RedactURL(url)
-		}
-		return m.follow(ctx, env, &cfg, timing)
-	}
-	return m.copyOnce(ctx, env.Stdout, &printer{out: env.Stderr})
+	signal.Ignore(syscall.SIGPIPE) // keep running if the log consumer exits
+	cfg.APIAddr = cmp.Or(f.addr, cfg.APIAddr)
+	return Follow(ctx, o, &cfg, env.Logger(cfg.LogLevel, cfg.LogFormat), env.Version)
 }
 
-// parse validates the flags and the URL of the database. It returns a mirror without a database.
-func (f *flags) parse(env *cli.Env, cfg *config.Config, url string) (m *mirror, err error) {
+// parse validates the flags and the URL of the database.
+func (f *flags) parse(cfg *config.Config, url string) (o Options, err error) {
 	switch {
 	case len(f.from) == 0:
-		return nil, errors.New("--from is required: pass the URL of a node or a database, or an exported file")
+		return o, errors.New("--from is required: pass the URL of a node or a database, or an exported file")
 	case len(f.from) > maxSources:
-		return nil, fmt.Errorf("--from appears %d times; the limit is %d", len(f.from), maxSources)
+		return o, fmt.Errorf("--from appears %d times; the limit is %d", len(f.from), maxSources)
 	case f.signers == "":
-		return nil, errors.New("--signers is required: pass the network's directory or roster file")
+		return o, errors.New("--signers is required: pass the network's directory or roster file")
 	case f.network == "":
-		return nil, errors.New("--network is required: pass the nodes' GP_NETWORK, or devnet for a devnet")
+		return o, errors.New("--network is required: pass the nodes' GP_NETWORK, or devnet for a devnet")
 	case !global.ValidNetwork(f.network):
-		return nil, fmt.Errorf("--network must be %s", global.NetworkRule)
+		return o, fmt.Errorf("--network must be %s", global.NetworkRule)
 	case url == "":
-		return nil, errors.New("--database is required: pass postgres://... or sqlite:FILE")
+		return o, errors.New("--database is required: pass postgres://... or sqlite:FILE")
 	case f.follow && slices.Contains(f.from, "-"):
-		return nil, errors.New("--follow can't read stdin; save the input to a file")
+		return o, errors.New("--follow can't read stdin; save the input to a file")
 	case f.addr != "" && !f.follow:
-		return nil, errors.New("--addr requires --follow")
+		return o, errors.New("--addr requires --follow")
 	}
-	m = &mirror{policy: consensus.Policy{Network: f.network, ClockSkew: cfg.ClockSkew}, start: f.since}
-	if m.policy.Dated, err = f.openRoster(); err != nil {
-		return nil, cli.SignersError(err)
+	o = Options{Sources: f.from, Database: url, Network: f.network, ClockSkew: cfg.ClockSkew, Since: f.since}
+	if o.Roster, err = f.openRoster(); err != nil {
+		return o, cli.SignersError(err)
 	}
-	if err := cli.CheckQuorumFlag(m.policy.Dated.Current(), f.quorum); err != nil {
-		return nil, err
-	}
-	for _, name := range f.from {
-		src, err := newSource(name, env.Stdin)
-		if err != nil {
-			return nil, fmt.Errorf("--from: %w", err)
-		}
-		m.sources = append(m.sources, src)
-	}
-	return m, nil
+	return o, cli.CheckQuorumFlag(o.Roster.Current(), f.quorum)
 }
 
 // openRoster returns a roster that can be reloaded if the mirror follows and --signers names a regular file.
@@ -191,56 +158,4 @@ func (f *flags) openRoster() (roster.Source, error) {
 		return roster.Open(f.signers, f.quorum, time.Now())
 	}
 	return cli.ReadSigners(f.signers, f.quorum)
-}
-
-// copyOnce copies all sources concurrently, so that a slow one can't delay the others, and prints a summary.
-func (m *mirror) copyOnce(ctx context.Context, out io.Writer, notes *printer) error {
-	m.observer = notes
-	results := make([]tally, len(m.sources))
-	failures := make([]error, len(m.sources))
-	var all sync.WaitGroup
-	for i, src := range m.sources {
-		all.Go(func() {
-			results[i], failures[i] = m.copyAll(ctx, src)
-			if failures[i] == nil && src.database != nil {
-				failures[i] = m.checkCopy(ctx, src, notes)
-			}
-		})
-	}
-	all.Wait()
-	skipped := 0
-	for i, src := range m.sources {
-		if _, err := fmt.Fprintf(out, "%s: %s\n", src.name, &results[i]); err != nil {
-			return fmt.Errorf("write summary: %w", err)
-		}
-		skipped += results[i].skipped()
-	}
-	if skipped > 0 {
-		return errors.Join(errors.Join(failures...), fmt.Errorf("rows skipped: %d", skipped))
-	}
-	return errors.Join(failures...)
-}
-
-// printer is the observer of a mirror that doesn't follow.
-type printer struct {
-	mu  sync.Mutex // the scans run concurrently
-	out io.Writer
-}
-
-func (p *printer) printf(format string, args ...any) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	fmt.Fprintf(p.out, format+"\n", args...)
-}
-
-func (*printer) counted(*source, result, *consensus.Row) {}
-
-func (*printer) storeFailed(error) {}
-
-func (p *printer) skipped(src *source, what string, err error) {
-	p.printf("SKIP  %s  %s  %v", src.name, what, err)
-}
-
-func (p *printer) progress(src *source, t *tally) {
-	p.printf("%s: %s, now at %s", src.name, t, input.FormatTime(t.last))
 }

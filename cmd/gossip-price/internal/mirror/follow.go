@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/signal"
+	"log/slog"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
@@ -26,17 +24,27 @@ const (
 	retryPause   = time.Minute // after a failed scan
 )
 
-// follow copies the sources and serves the API until ctx is canceled.
-func (m *mirror) follow(ctx context.Context, env *cli.Env, cfg *config.Config, timing store.Pace) error {
-	signal.Ignore(syscall.SIGPIPE) // keep running if the log consumer exits
-	log := env.Logger(cfg.LogLevel, cfg.LogFormat)
+// Follow copies the sources and serves the API until ctx is canceled.
+func Follow(ctx context.Context, o Options, cfg *config.Config, log *slog.Logger, version string) error {
+	return run(ctx, o, func(m *mirror) error {
+		m.bookmarkDir = bookmarkDir(o.Database, cfg.DataDir)
+		if _, isFile := config.EmbeddedStore(o.Database); !isFile { // a copy has the same ID, and may share the directory
+			m.databaseID += " " + config.RedactURL(o.Database)
+		}
+		return m.follow(ctx, cfg, o.Pace, log, version)
+	})
+}
+
+func (m *mirror) follow(
+	ctx context.Context, cfg *config.Config, timing store.Pace, log *slog.Logger, version string,
+) error {
 	server, err := api.Listen(ctx, api.Options{
-		Addr: cfg.APIAddr, MetricsAddr: cfg.MetricsAddr, Origins: cfg.APIOrigins, Version: env.Version, Log: log,
+		Addr: cfg.APIAddr, MetricsAddr: cfg.MetricsAddr, Origins: cfg.APIOrigins, Version: version, Log: log,
 	})
 	if err != nil {
 		return fmt.Errorf("%w; choose another address with --addr", err)
 	}
-	log.Info("HTTP server started", "addr", server.Addr(), "version", env.Version)
+	log.Info("HTTP server started", "addr", server.Addr(), "version", version)
 	status := newStatus(log, server.Metrics())
 	served := newService(m, status, cfg, timing)
 	m.observer = served

@@ -14,7 +14,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
-	"github.com/gossip-price/gossip-price/global/price"
 )
 
 const (
@@ -23,24 +22,6 @@ const (
 	// progressInterval is the time between progress reports during a long scan.
 	progressInterval = 5 * time.Second
 )
-
-// mirror copies prices from its sources into one database. It is safe for concurrent use.
-type mirror struct {
-	expected []price.Pair     // the network's pairs, if --signers is a directory
-	listed   []price.Pair     // the network's pairs, if the directory or GP_PAIRS names them
-	policy   consensus.Policy // only the network, the roster and the clock skew are set
-	sources  []*source
-	start    string // --since, which may be relative to the current time
-	prices   store.Prices
-	observer observer
-	writing  sync.Mutex // keeps two scans from inserting different rows for one pair and round
-
-	// These locate the bookmarks of a following mirror.
-	bookmarkDir, databaseID string
-}
-
-// lastStarted returns the start of the latest round that can have begun. As on a node, later ones are in the future.
-func (m *mirror) lastStarted() time.Time { return time.Now().Add(m.policy.ClockSkew) }
 
 // observer is told what the scans do. Its methods are called concurrently.
 type observer interface {

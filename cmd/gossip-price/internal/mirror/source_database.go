@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
@@ -98,7 +97,7 @@ func (d *database) list(ctx context.Context, q store.Query) (page, error) {
 func (m *mirror) checkCopy(ctx context.Context, src *source, notes *printer) error {
 	others, err := src.database.otherNetworks(ctx, m.policy.Network)
 	var restriction string
-	if db, ok := src.database.prices.(cli.Restricted); ok && err == nil {
+	if db, ok := src.database.prices.(store.Restricted); ok && err == nil {
 		restriction, err = db.Restriction(ctx)
 	}
 	if err != nil {
