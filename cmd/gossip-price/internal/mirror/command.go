@@ -19,6 +19,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/node/mirror"
 )
 
 const help = `Copy prices into Postgres or SQLite, verifying every row against a roster. A
@@ -118,15 +119,15 @@ func (f *flags) run(ctx context.Context, env *cli.Env, set *pflag.FlagSet) error
 		return err
 	}
 	if !f.follow {
-		return Copy(ctx, o, env.Stdout, env.Stderr)
+		return mirror.Copy(ctx, o, env.Stdout, env.Stderr)
 	}
 	signal.Ignore(syscall.SIGPIPE) // keep running if the log consumer exits
 	cfg.APIAddr = cmp.Or(f.addr, cfg.APIAddr)
-	return Follow(ctx, o, &cfg, env.Logger(cfg.LogLevel, cfg.LogFormat), env.Version)
+	return mirror.Follow(ctx, o, &cfg, env.Logger(cfg.LogLevel, cfg.LogFormat), env.Version)
 }
 
 // parse validates the flags and the URL of the database.
-func (f *flags) parse(cfg *config.Config, url string) (o Options, err error) {
+func (f *flags) parse(cfg *config.Config, url string) (o mirror.Options, err error) {
 	switch {
 	case len(f.from) == 0:
 		return o, errors.New("--from is required: pass the URL of a node or a database, or an exported file")
@@ -145,7 +146,7 @@ func (f *flags) parse(cfg *config.Config, url string) (o Options, err error) {
 	case f.addr != "" && !f.follow:
 		return o, errors.New("--addr requires --follow")
 	}
-	o = Options{Sources: f.from, Database: url, Network: f.network, ClockSkew: cfg.ClockSkew, Since: f.since}
+	o = mirror.Options{Sources: f.from, Database: url, Network: f.network, ClockSkew: cfg.ClockSkew, Since: f.since}
 	if o.Roster, err = f.openRoster(); err != nil {
 		return o, cli.SignersError(err)
 	}
