@@ -1,3 +1,3 @@
-// Package month has a benchmark that runs nodes, a relay and a mirror for a simulated month. It is here, and not
-// under test/, because only the program's own packages can import the mirror.
+// Package month has a benchmark that runs nodes, a relay and a mirror for a simulated month. It may use any package
+// outside cmd.
 package month

@@ -28,8 +28,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
 
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
-	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/mirror"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
@@ -39,6 +37,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
+	"github.com/gossip-price/gossip-price/node/mirror"
 	"github.com/gossip-price/gossip-price/node/relay"
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/forge"
@@ -109,13 +108,17 @@ func startOracle(b *testing.B, nodes int) *oracle {
 
 	addr := freeAddr(b)
 	o.mirror = "http://" + addr
-	command := mirror.Command(&cli.Env{Stdout: os.Stdout, Stderr: os.Stderr})
-	command.SetArgs([]string{
-		"--follow", "--addr", addr, "--from", withShortPages(b, o.nodes[0]),
-		"--database", "sqlite:" + filepath.Join(b.TempDir(), "copy.db"),
-		"--network", cluster.Network, "--signers", trusted, "--quorum", fmt.Sprint(quorum),
-	})
-	inBackground(b, command.ExecuteContext)
+	cfg, err := config.Load()
+	must(b, err)
+	cfg.APIAddr = addr
+	copying := mirror.Options{
+		Sources:   []string{withShortPages(b, o.nodes[0])},
+		Database:  "sqlite:" + filepath.Join(b.TempDir(), "copy.db"),
+		Network:   cluster.Network,
+		Roster:    new(node.Policy(cfg)).Members(),
+		ClockSkew: cfg.ClockSkew,
+	}
+	inBackground(b, func(ctx context.Context) error { return mirror.Follow(ctx, copying, &cfg, log, "test") })
 	return o
 }
 
