@@ -195,7 +195,7 @@ case ${1:-} in
   month)
     CGO_ENABLED=0 table go test -vet=off -tags slow,faketime -ldflags=-checklinkname=0 -timeout 0 -run '^$' \
       -bench Month -benchtime 1x -exec 'env GOMAXPROCS=1 GOGC=400 GODEBUG=gcshrinkstackoff=1 TMPDIR=/dev/shm' \
-      ./cmd/gossip-price/internal/month -args "${@:2}"
+      ./test/month -args "${@:2}"
     ;;
   load)
     need_postgres
