@@ -120,7 +120,7 @@ func TestStartingServerAsksClientsToRetry(t *testing.T) {
 	t.Parallel()
 	_, get := serve(t, nil, "*")
 	for _, target := range append(pathsThatNeedNode(), "/readyz", "/v1/stream", "/assets/style.css") {
-		got := get(target)
+		got := get(target, "Origin", "https://a.example")
 		if !asksToRetry(got) || got.Header().Get("Access-Control-Expose-Headers") != "Retry-After" {
 			t.Errorf("%s: got %d %v, want 503 with Retry-After exposed to CORS", target, got.Code, got.Header())
 		}
@@ -136,7 +136,7 @@ func TestEventSourceRetriesOnlyTemporaryErrors(t *testing.T) {
 	t.Parallel()
 	const media = "text/event-stream"
 	s, get := serve(t, nil, "*")
-	got := get("/v1/stream", "Accept", media)
+	got := get("/v1/stream", "Accept", media, "Origin", "https://a.example")
 	readable := got.Header().Get("Content-Type") == media &&
 		got.Header().Get("Access-Control-Allow-Origin") == "*"
 	if got.Code != http.StatusOK || !readable || got.Body.String() != ": the node is starting\nretry: 2000\n" {
@@ -174,10 +174,10 @@ func TestQuietStreamEndsCleanlyAtShutdown(t *testing.T) {
 
 func TestPreflightAllowsHeadersOnlyForAllowedOrigin(t *testing.T) {
 	t.Parallel()
-	const requested = "authorization,sentry-trace"
+	const requested = "authorization,last-event-id,sentry-trace"
 	s, get := serve(t, nil, "https://a.example")
 	for _, path := range append(s.Paths(), "/") {
-		for origin, want := range map[string]string{"a": "Last-Event-ID, " + requested, "b": ""} {
+		for origin, want := range map[string]string{"a": requested, "b": ""} {
 			got := get("OPTIONS "+path, "Origin", "https://"+origin+".example",
 				"Access-Control-Request-Method", "GET", "Access-Control-Request-Headers", requested)
 			if allowed := got.Header().Get("Access-Control-Allow-Headers"); allowed != want {

@@ -189,6 +189,7 @@ func TestCORSAllowsOnlyConfiguredOrigins(t *testing.T) {
 		{nil, "https://a.example", ""},
 		{[]string{"https://a.example"}, "https://a.example", "https://a.example"},
 		{[]string{"https://a.example"}, "https://b.example", ""},
+		{[]string{"https://a.example"}, "https://a.example.org", ""},
 		{[]string{"*"}, "https://b.example", "*"},
 	} {
 		_, get := serve(t, newFake(t), test.allowed...)
@@ -198,8 +199,8 @@ func TestCORSAllowsOnlyConfiguredOrigins(t *testing.T) {
 				t.Errorf("%s with origins %v from %s: Access-Control-Allow-Origin = %q, want %q",
 					target, test.allowed, test.origin, allowed, test.want)
 			}
-			if preflight := target[0] == 'O' && test.want != ""; preflight != (got.Code == http.StatusNoContent) {
-				t.Errorf("%s with origins %v from %s: got %d, want 204 only for an allowed preflight",
+			if preflight := target[0] == 'O' && test.allowed != nil; preflight != (got.Code == http.StatusNoContent) {
+				t.Errorf("%s with origins %v from %s: got %d, want 204 only for a preflight with CORS enabled",
 					target, test.allowed, test.origin, got.Code)
 			}
 		}

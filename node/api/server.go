@@ -7,13 +7,12 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/rs/cors"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
@@ -276,35 +275,14 @@ func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // allowOrigins adds CORS headers for the given origins (Fetch standard, section 3.2). "*" allows any origin.
 func allowOrigins(origins []string, h http.Handler) http.Handler {
-	if len(origins) == 0 {
+	if len(origins) == 0 { // the library would allow every origin
 		return h
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		header := w.Header()
-		header.Add("Vary", "Origin")
-		i := slices.IndexFunc(origins, func(o string) bool { return o == "*" || o == r.Header.Get("Origin") })
-		if i < 0 {
-			h.ServeHTTP(w, r)
-			return
-		}
-		header.Set("Access-Control-Allow-Origin", origins[i])
-		header.Set("Access-Control-Expose-Headers", "Retry-After")
-		if r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != "" {
-			servePreflight(w, r)
-			return
-		}
-		h.ServeHTTP(w, r)
-	})
-}
-
-// servePreflight allows every requested header, which is safe because no header grants extra access. It lists
-// the headers explicitly because "*" does not cover Authorization, which a proxy may require.
-func servePreflight(w http.ResponseWriter, r *http.Request) {
-	allowed := append([]string{"Last-Event-ID"}, r.Header.Values("Access-Control-Request-Headers")...)
-	header := w.Header()
-	header.Add("Vary", "Access-Control-Request-Headers")
-	header.Set("Access-Control-Allow-Methods", "GET, HEAD")
-	header.Set("Access-Control-Allow-Headers", strings.Join(allowed, ", "))
-	header.Set("Access-Control-Max-Age", "86400")
-	w.WriteHeader(http.StatusNoContent)
+	return cors.New(cors.Options{
+		AllowedOrigins: origins,
+		AllowedMethods: []string{http.MethodGet, http.MethodHead},
+		AllowedHeaders: []string{"*"}, // safe because no header grants extra access; a proxy may require Authorization
+		ExposedHeaders: []string{"Retry-After"},
+		MaxAge:         24 * 60 * 60, // seconds
+	}).Handler(h)
 }
