@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"net/http"
 	"net/url"
 
 	"github.com/gossip-price/gossip-price/node/internal/nodehttp"
@@ -35,10 +34,14 @@ func (e endpoint) getObject(ctx context.Context, route string, limit int) (objec
 	return response.Fields, classify(ctx, err)
 }
 
-// openStream requests /v1/stream with a query, which may be empty. The caller must close the response's body.
-func (e endpoint) openStream(ctx context.Context, query string) (*http.Response, error) {
-	response, err := e.OpenStream(ctx, "/v1/stream"+query)
-	return response, classify(ctx, err)
+// follow passes the events of /v1/stream to a listener until the stream closes or falls silent. Neither is an error.
+// The query may be empty.
+func (e endpoint) follow(ctx context.Context, query string, l nodehttp.Listener) error {
+	err := e.Follow(ctx, "/v1/stream"+query, l)
+	if errors.Is(err, nodehttp.ErrClosed) || errors.Is(err, nodehttp.ErrSilent) {
+		return nil
+	}
+	return classify(ctx, err)
 }
 
 // classify converts an error of package nodehttp, or nil.

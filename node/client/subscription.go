@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"regexp"
@@ -98,52 +97,28 @@ func (s *subscription) send(ctx context.Context, m message) {
 	}
 }
 
-// receive reads one connection until it closes or falls silent. Neither is an error.
+// receive reads one connection. It requests only the wanted pairs if it can, and otherwise all of them.
 func (s *subscription) receive(ctx context.Context) error {
-	connection, hangUp := context.WithCancel(ctx)
-	defer hangUp()
-	silence := time.AfterFunc(s.node.HTTP.Timeout, hangUp)
-	defer silence.Stop()
-	response, err := s.connect(connection)
-	if errors.Is(err, context.Canceled) { // the node hangs, or ctx is done, which run notices
-		return nil
-	} else if err != nil {
-		return err
-	}
-	defer func() { _ = response.Body.Close() }()
-
-	events := nodehttp.NewEventReader(response.Body)
-	for {
-		silence.Reset(idleTimeout)
-		e, err := events.Next()
-		silence.Stop() // waiting for a slow caller isn't the node's silence
-		if errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return classify(ctx, err)
-		}
-		s.handle(ctx, e)
-	}
-}
-
-// connect requests only the wanted pairs if it can, and otherwise all of them.
-func (s *subscription) connect(ctx context.Context) (*http.Response, error) {
 	node := s.node
 	if s.lastID != "" {
 		node.Header = node.Header.Clone()
 		node.Header.Set("Last-Event-ID", s.lastID)
 	}
+	listener := nodehttp.Listener{MaxSilence: idleTimeout, OnEvent: func(e nodehttp.Event) error {
+		s.handle(ctx, e)
+		return nil
+	}}
 	list := strings.Join(s.pairs, ",")
 	if len(s.pairs) == 1 {
-		return node.openStream(ctx, "?pair="+list)
+		return node.follow(ctx, "?pair="+list, listener)
 	}
 	if len(list) <= maxListLength {
-		response, err := node.openStream(ctx, "?pairs="+list)
+		err := node.follow(ctx, "?pairs="+list, listener)
 		if HTTPStatus(err) != http.StatusRequestURITooLong { // a proxy may have a lower limit
-			return response, err
+			return err
 		}
 	}
-	return node.openStream(ctx, "")
+	return node.follow(ctx, "", listener)
 }
 
 var validID = regexp.MustCompile(`^[[:graph:]]{1,128}$`)

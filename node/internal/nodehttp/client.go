@@ -36,7 +36,7 @@ const (
 type Client struct {
 	URL    string      // without credentials or a trailing slash; empty if the URL is invalid
 	Header http.Header // copies of the Client share it, so clone it before a change
-	HTTP   http.Client // its Timeout doesn't apply to streams
+	HTTP   http.Client // for a stream, its Timeout limits only the wait for the headers
 
 	secrets       []string // the words to keep out of errors
 	ownsTransport bool     // the transport isn't the caller's
@@ -107,17 +107,6 @@ func (c Client) Get(ctx context.Context, target string, want Expectation) (Respo
 		return Response{}, cmp.Or(ctx.Err(), c.statusError(response, object))
 	}
 	return Response{}, err
-}
-
-// OpenStream requests a stream of events, which lasts until ctx is done. The caller must close the response's body.
-func (c Client) OpenStream(ctx context.Context, target string) (*http.Response, error) {
-	c.HTTP.Timeout = 0
-	response, err := c.send(ctx, target, true)
-	if err != nil || response.StatusCode == http.StatusOK {
-		return response, err
-	}
-	defer func() { _ = response.Body.Close() }()
-	return nil, c.readStatusError(ctx, response)
 }
 
 func (c Client) send(ctx context.Context, target string, isStream bool) (*http.Response, error) {

@@ -2,31 +2,80 @@ package nodehttp
 
 import (
 	"bufio"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"io"
+	"net/http"
 	"strings"
+	"time"
+)
+
+// The ways in which a stream ends without a fault in the response.
+var (
+	ErrClosed = errors.New("the stream has closed or broken")
+	ErrSilent = errors.New("the stream has fallen silent")
 )
 
 // Event is a Server-Sent Event (HTML standard, section 9.2). A keepalive has only an ID.
 type Event struct{ ID, Kind, Data string }
 
-// EventReader reads the events of a stream.
-type EventReader struct{ lines *bufio.Scanner }
-
-// NewEventReader returns a reader for the body of a response from OpenStream.
-func NewEventReader(body io.Reader) EventReader {
-	lines := bufio.NewScanner(body)
-	lines.Buffer(nil, MaxMessage)
-	return EventReader{lines}
+// Listener receives a stream. An error from either function ends the stream.
+type Listener struct {
+	MaxSilence time.Duration // how long to wait for each event; time spent in the functions doesn't count
+	OnOpen     func(http.Header) error
+	OnEvent    func(Event) error
 }
 
-// Next returns the next complete event, or io.EOF once the connection has closed or broken.
-func (r EventReader) Next() (Event, error) {
+// Follow requests a stream of events and passes them to l, whose OnOpen is optional. It returns why the stream ended:
+// ErrClosed, ErrSilent, an error from l, or any error that Get can return.
+func (c Client) Follow(ctx context.Context, target string, l Listener) error {
+	connection, hangUp := context.WithCancelCause(ctx)
+	defer hangUp(nil)
+	silence := time.AfterFunc(c.HTTP.Timeout, func() { hangUp(ErrSilent) })
+	defer silence.Stop()
+	c.HTTP.Timeout = 0
+	err := c.readStream(connection, target, l, silence)
+	return cmp.Or(ctx.Err(), context.Cause(connection), err)
+}
+
+// readStream runs the silence timer only while it waits for the node.
+func (c Client) readStream(ctx context.Context, target string, l Listener, silence *time.Timer) error {
+	response, err := c.send(ctx, target, true)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }()
+	if response.StatusCode != http.StatusOK {
+		return c.readStatusError(ctx, response)
+	}
+	silence.Stop()
+	if l.OnOpen != nil {
+		if err := l.OnOpen(response.Header); err != nil {
+			return err
+		}
+	}
+	lines := bufio.NewScanner(response.Body)
+	lines.Buffer(nil, MaxMessage)
+	for {
+		silence.Reset(l.MaxSilence)
+		event, err := c.readEvent(lines)
+		silence.Stop()
+		if err != nil {
+			return err
+		}
+		if err := l.OnEvent(event); err != nil {
+			return err
+		}
+	}
+}
+
+// readEvent returns the next complete event.
+func (c Client) readEvent(lines *bufio.Scanner) (Event, error) {
 	var e Event
 	size := 0
-	for size <= MaxMessage && r.lines.Scan() {
-		line := r.lines.Text()
+	for size <= MaxMessage && lines.Scan() {
+		line := lines.Text()
 		if line == "" {
 			return e, nil
 		}
@@ -42,8 +91,9 @@ func (r EventReader) Next() (Event, error) {
 			e.Data += value + "\n"
 		}
 	}
-	if size > MaxMessage || errors.Is(r.lines.Err(), bufio.ErrTooLong) {
-		return Event{}, fmt.Errorf("%w: an event is longer than %d KiB; check the URL", ErrMalformed, MaxMessage>>10)
+	if size > MaxMessage || errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return Event{}, fmt.Errorf("%w from %s: an event is longer than %d KiB; check the URL",
+			ErrMalformed, c.URL, MaxMessage>>10)
 	}
-	return Event{}, io.EOF
+	return Event{}, ErrClosed
 }
