@@ -54,15 +54,18 @@ func (c *Client) latest(ctx context.Context, pair string, timeout time.Duration)
 	return p, nil
 }
 
-// emitFunc passes an item to the caller's loop. It returns errLoopEnded if the loop wants no more.
+// emitFunc passes an item to the caller's loop. It fails if the context is done, or the loop wants no more.
 type emitFunc func(Price, error) error
 
 var errLoopEnded = errors.New("the caller's loop has ended")
 
 // sequence turns a function that emits items into an iterator. If the function fails, its error is the last item.
-func sequence(produce func(emitFunc) error) iter.Seq2[Price, error] {
+func sequence(ctx context.Context, produce func(emitFunc) error) iter.Seq2[Price, error] {
 	return func(yield func(Price, error) bool) {
 		err := produce(func(p Price, err error) error {
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
 			if !yield(p, err) {
 				return errLoopEnded
 			}

@@ -1,10 +1,8 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -12,19 +10,16 @@ import (
 )
 
 const (
-	fetchTurn    = 2 * time.Second // short, because the caller may be holding an expired price
-	listenTurn   = 250 * time.Millisecond
+	// Turns are short, so that neither kind starves the other, and an expired price is reported promptly.
+	fetchTurn  = 2 * time.Second
+	listenTurn = 250 * time.Millisecond
+
 	quickFailure = 300 * time.Millisecond // a request that fails this fast is retried after as long again
 	startTime    = 3 * time.Second        // how long the first price may take, plus pollPerPair for each pair
 )
 
 // follower is the loop of a stream. It has one rule: each pair has a deadline, by which the caller gets either a new
 // price or an ErrStale. A price moves the deadline to its expiry, and an ErrStale moves it on by the maximum age.
-//
-// A pair that is overdue isn't reported at once, because a connection can die silently, and a slow caller leaves fresh
-// prices unread. First comes one turn of fetching, which all overdue pairs share, and one of listening. Turns are
-// short, so that neither kind starves the other, and a report is never much delayed. But before a pair's first price
-// nothing can expire, so there is no such hurry.
 //
 // A follower runs on the caller's goroutine, and verifies each price just before it emits it, so that a price can't
 // expire in between.
@@ -33,174 +28,134 @@ type follower struct {
 	subscription *subscription
 	emit         emitFunc
 	watches      []*watch
-	patience     time.Duration // how long it may take to fetch every pair, even through a proxy's rate limit
 
 	isPolling bool      // the subscription's last message was streamDown
-	outages   int       // consecutive turns that ended in a failed request
-	fetchAt   time.Time // when to try again after an outage, unless a pair is overdue before that
+	outages   int       // consecutive fetching turns that ended in an outage
+	retryAt   time.Time // until then, only overdue pairs are fetched
 }
 
-// watch is what a follower knows about one pair.
-type watch struct {
-	pair     string
-	round    time.Time // of the last price, or zero
-	deadline deadline
-
-	needsFetch bool      // the node may have a price that the subscription won't send
-	fetchedAt  time.Time // when the last request began
-	problem    error     // why the last request found no fresh price, or nil
-}
-
-func (w *watch) hasHadPrice() bool { return !w.round.IsZero() }
-
-func newFollower(c *Client, s *subscription, emit emitFunc) *follower {
-	f := &follower{client: c, subscription: s, emit: emit, patience: startTime + time.Duration(len(s.pairs))*pollPerPair}
-	for _, pair := range s.pairs {
-		f.watches = append(f.watches, &watch{pair: pair, deadline: deadlineAt(time.Now().Add(f.patience))})
-	}
-	return f
-}
-
+// run takes turns fetching and listening, and reports the pairs that are overdue after both. It doesn't report them
+// sooner, because a connection can die silently, and a slow caller leaves fresh prices unread.
 func (f *follower) run(ctx context.Context) error {
+	for _, pair := range f.subscription.pairs {
+		f.watches = append(f.watches, &watch{pair: pair, deadline: deadlineAt(time.Now().Add(f.timeToFetchAll()))})
+	}
 	for {
-		overdue := f.overdue()
-		if err := f.fetch(ctx, overdue); isOutage(err) {
-			overdue = f.overdue() // more requests would only delay the bad news for these too
-		} else if err != nil {
+		overdue, err := f.fetch(ctx)
+		if err != nil {
 			return err
 		}
-		if err := f.listen(ctx, len(overdue) > 0); err != nil {
+		if err := f.listen(ctx, overdue); err != nil {
 			return err
 		}
-		for _, w := range overdue {
-			if err := f.reportIfOverdue(ctx, w); err != nil {
-				return err
-			}
+		if err := f.report(overdue); err != nil {
+			return err
 		}
 	}
 }
 
-func (f *follower) overdue() []*watch {
-	return f.filter(func(w *watch) bool { return w.deadline.hasPassed() })
+// timeToFetchAll returns how long it may take to fetch every pair, even through a proxy's rate limit.
+func (f *follower) timeToFetchAll() time.Duration {
+	return startTime + time.Duration(len(f.subscription.pairs))*pollPerPair
 }
 
-func (f *follower) filter(keep func(*watch) bool) (kept []*watch) {
-	for _, w := range f.watches {
-		if keep(w) {
-			kept = append(kept, w)
-		}
-	}
-	return kept
+// where returns the watches that satisfy a condition.
+func (f *follower) where(condition func(*watch) bool) []*watch {
+	return slices.DeleteFunc(slices.Clone(f.watches), func(w *watch) bool { return !condition(w) })
 }
 
-// fetch requests the latest prices for one turn: first of the overdue pairs, and then of the others that need it. It
-// stops at the first request that fails.
-func (f *follower) fetch(ctx context.Context, overdue []*watch) error {
-	start := time.Now()
-	if len(overdue) == 0 && start.Before(f.fetchAt) {
-		return nil
-	}
+// fetch requests latest prices for one turn, or until there is an outage. It returns the overdue pairs that must not
+// wait for another such turn.
+func (f *follower) fetch(ctx context.Context) ([]*watch, error) {
+	overdue := f.where((*watch).isOverdue)
 	for _, w := range overdue {
 		w.needsFetch = true
 	}
-	others := f.filter(func(w *watch) bool { return w.needsFetch && !slices.Contains(overdue, w) })
-	for _, w := range slices.Concat(longestWaitingFirst(overdue), longestWaitingFirst(others)) {
-		if time.Since(start) > fetchTurn {
+	end := time.Now().Add(fetchTurn)
+	for _, w := range f.toFetch(overdue) {
+		if time.Now().After(end) {
 			break
 		}
-		if err := f.fetchPair(ctx, w); err != nil {
-			if isOutage(err) {
-				f.postponeFetches(err)
-			}
-			return err
+		if err := f.fetchPair(ctx, w); isOutage(err) {
+			f.recordOutage(err)
+			return f.where((*watch).isOverdue), nil // including those that expired during the request
+		} else if err != nil {
+			return nil, err
 		}
-		f.outages = 0
+		f.outages, f.retryAt = 0, time.Time{}
 	}
-	return nil
+	return overdue, nil
 }
 
-func longestWaitingFirst(watches []*watch) []*watch {
-	return slices.SortedStableFunc(slices.Values(watches), func(a, b *watch) int { return a.fetchedAt.Compare(b.fetchedAt) })
+// toFetch returns the pairs of one turn: the overdue ones, or if there are none, all that need it. Those that have
+// waited longest come first, so that a pair whose requests fail doesn't block the others.
+func (f *follower) toFetch(overdue []*watch) []*watch {
+	pairs := slices.Clone(overdue)
+	if len(overdue) == 0 && !time.Now().Before(f.retryAt) {
+		pairs = f.where(func(w *watch) bool { return w.needsFetch })
+	}
+	slices.SortStableFunc(pairs, func(a, b *watch) int { return a.fetchedAt.Compare(b.fetchedAt) })
+	return pairs
 }
 
-// fetchPair requests a pair's latest price, and emits it if it is new. It is no error if the node won't give a fresh one.
+// fetchPair requests a pair's latest price, and emits it if it is new. It is no error if the node has no fresh one,
+// because the subscription may still deliver one before the deadline.
 func (f *follower) fetchPair(ctx context.Context, w *watch) error {
 	w.fetchedAt = time.Now()
-	p, err := f.latestWithRetry(ctx, w.pair)
+	p, err := f.client.latest(ctx, w.pair, f.timeout())
+	if isOutage(err) && time.Since(w.fetchedAt) < quickFailure && global.Wait(ctx, quickFailure) {
+		p, err = f.client.latest(ctx, w.pair, f.timeout()) // one failed request must not make a pair stale
+	}
 	switch {
 	case err == nil:
 		w.needsFetch, w.problem = false, nil
-		return f.emitIfNew(ctx, w, p)
+		return f.emitIfNew(w, p)
 	case errors.Is(err, ErrStale), errors.Is(err, ErrHTTP) && !isOutage(err):
-		w.needsFetch, w.problem = false, err // the subscription may still deliver a price before the deadline
+		w.needsFetch, w.problem = false, err
 		return nil
 	}
 	return err
-}
-
-// latestWithRetry retries once after a quick failure, so that one failed request doesn't make a pair stale.
-func (f *follower) latestWithRetry(ctx context.Context, pair string) (Price, error) {
-	start := time.Now()
-	p, err := f.client.latest(ctx, pair, f.timeout())
-	if isOutage(err) && time.Since(start) < quickFailure && global.Wait(ctx, quickFailure) {
-		return f.client.latest(ctx, pair, f.timeout())
-	}
-	return p, err
 }
 
 // timeout returns the time limit for a request. A node that hangs may delay the report of an expired price only by
 // fetchTurn.
 func (f *follower) timeout() time.Duration {
 	untilExpiry := f.client.node.HTTP.Timeout
-	for _, w := range f.filter((*watch).hasHadPrice) {
+	for _, w := range f.where((*watch).hasHadPrice) {
 		untilExpiry = min(untilExpiry, w.deadline.remaining())
 	}
 	return max(untilExpiry, 0).Round(time.Millisecond) + fetchTurn
 }
 
-// postponeFetches records an outage as the reason why the remaining pairs have no new price.
-func (f *follower) postponeFetches(outage error) {
+// recordOutage makes an outage the problem of each pair that awaits the node's response, and schedules a retry.
+func (f *follower) recordOutage(outage error) {
+	for _, w := range f.watches {
+		if w.needsFetch || w.isOverdue() && w.problem == nil {
+			w.needsFetch, w.problem = true, outage
+		}
+	}
 	delay := backoff(f.outages)
 	if f.isPolling { // the subscription's next attempt goes first, and either replays the rounds or triggers a fetch
 		delay = maxRetry
 	}
 	f.outages++
-	f.fetchAt = time.Now().Add(delay)
-	for _, w := range f.watches {
-		isUnexplained := w.deadline.hasPassed() && w.problem == nil // it has expired during the failed request
-		if w.needsFetch || isUnexplained {
-			w.needsFetch, w.problem = true, outage
-		}
-	}
+	f.retryAt = time.Now().Add(delay)
 }
 
 // listen emits the subscription's new prices for one turn. If events were missed, it ends the turn early, so that
-// the fetched price comes before newer ones, unless this turn is the last chance for an overdue pair.
-func (f *follower) listen(ctx context.Context, isLastChance bool) error {
-	end := time.Now().Add(listenTurn)
-	for time.Now().Before(end) {
-		var m message
+// the fetched price comes before newer ones. But overdue pairs get the whole turn, which is their last chance.
+func (f *follower) listen(ctx context.Context, overdue []*watch) error {
+	for end := time.Now().Add(listenTurn); time.Now().Before(end); {
 		select {
-		case m = <-f.subscription.messages:
-		case <-time.After(time.Until(end)):
-			return nil
 		case <-ctx.Done():
 			return ctx.Err()
-		}
-		f.isPolling = m.kind == streamDown
-		switch m.kind {
-		case streamFailed:
-			return m.err
-		case rowArrived:
-			if err := f.readRow(ctx, m.row); err != nil {
+		case <-time.After(time.Until(end)):
+			return nil
+		case m := <-f.subscription.messages:
+			if err := f.handle(m); err != nil {
 				return err
 			}
-		case eventsMissed, streamDown:
-			f.fetchAt = time.Time{}
-			for _, w := range f.watches {
-				w.needsFetch = true
-			}
-			if !isLastChance {
+			if m.kind != rowArrived && len(overdue) == 0 {
 				return nil
 			}
 		}
@@ -208,8 +163,24 @@ func (f *follower) listen(ctx context.Context, isLastChance bool) error {
 	return nil
 }
 
+func (f *follower) handle(m message) error {
+	f.isPolling = m.kind == streamDown
+	switch m.kind {
+	case rowArrived:
+		return f.readRow(m.row)
+	case eventsMissed, streamDown:
+		f.retryAt = time.Time{}
+		for _, w := range f.watches {
+			w.needsFetch = true
+		}
+	case streamFailed:
+		return m.err
+	}
+	return nil
+}
+
 // readRow emits a row's price if it is wanted, new and fresh.
-func (f *follower) readRow(ctx context.Context, row []byte) error {
+func (f *follower) readRow(row []byte) error {
 	unverified := objectOf(row)
 	pair, round := unverified.text("pair"), unverified.time("round_time")
 	if pair == "" {
@@ -231,12 +202,12 @@ func (f *follower) readRow(ctx context.Context, row []byte) error {
 	} else if err != nil {
 		return err
 	}
-	return f.emitIfNew(ctx, w, p)
+	return f.emitIfNew(w, p)
 }
 
-func (f *follower) emitIfNew(ctx context.Context, w *watch, p Price) error {
-	if ctx.Err() != nil || !p.RoundTime.After(w.round) {
-		return ctx.Err()
+func (f *follower) emitIfNew(w *watch, p Price) error {
+	if !p.RoundTime.After(w.round) {
+		return nil
 	}
 	w.round, w.problem = p.RoundTime, nil
 	w.deadline = deadlineAt(p.datedAt().Add(f.client.verifier.maxAge))
@@ -244,31 +215,17 @@ func (f *follower) emitIfNew(ctx context.Context, w *watch, p Price) error {
 	return f.emit(p, nil)
 }
 
-func (f *follower) reportIfOverdue(ctx context.Context, w *watch) error {
-	isUnasked := w.needsFetch && w.problem == nil
-	if ctx.Err() != nil || !w.deadline.hasPassed() || (isUnasked && !w.hasHadPrice()) {
-		return ctx.Err()
+// report emits ErrStale for each of the pairs that is still overdue. Before a pair's first price nothing can expire,
+// so its report waits until the problem is known.
+func (f *follower) report(overdue []*watch) error {
+	for _, w := range overdue {
+		if !w.isOverdue() || !w.hasHadPrice() && w.problem == nil {
+			continue
+		}
+		w.deadline = deadlineAt(time.Now().Add(max(f.client.verifier.maxAge, f.timeToFetchAll())))
+		if err := f.emit(Price{Pair: w.pair}, w.staleError()); err != nil {
+			return err
+		}
 	}
-	w.deadline = deadlineAt(time.Now().Add(max(f.client.verifier.maxAge, f.patience)))
-	problem, _ := errors.AsType[*clientError](w.problem)
-	problem = cmp.Or(problem, errorf(ErrStale, "no newer one has arrived in time, and the reason isn't known yet"))
-	return f.emit(Price{Pair: w.pair}, &clientError{
-		kind: ErrStale, halted: problem.halted,
-		detail: fmt.Errorf("the %s price is stale or missing: %w", w.pair, problem.detail),
-	})
+	return nil
 }
-
-// deadline passes when either of the machine's clocks says so.
-type deadline struct {
-	wall      time.Time // can be set back
-	monotonic time.Time // can stop while the machine sleeps
-}
-
-func deadlineAt(t time.Time) deadline {
-	now, wall := time.Now(), t.Round(0)
-	return deadline{wall: wall, monotonic: now.Add(wall.Sub(now))}
-}
-
-func (d deadline) remaining() time.Duration { return min(time.Until(d.wall), time.Until(d.monotonic)) }
-
-func (d deadline) hasPassed() bool { return d.remaining() < 0 }

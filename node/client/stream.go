@@ -23,7 +23,7 @@ import (
 // ctx. When the loop ends, the stream closes its connection and leaves no goroutine behind.
 func (c *Client) Stream(ctx context.Context, pairs ...string) iter.Seq2[Price, error] {
 	pairs = withoutDuplicates(pairs)
-	return sequence(func(emit emitFunc) error {
+	return sequence(ctx, func(emit emitFunc) error {
 		if len(pairs) == 0 {
 			return errorf(ErrUsage, `pass at least one pair, such as "ETH-USD"`)
 		}
@@ -38,7 +38,8 @@ func (c *Client) Stream(ctx context.Context, pairs ...string) iter.Seq2[Price, e
 		defer cancel()
 		s := &subscription{node: c.node, pairs: pairs, messages: make(chan message)}
 		running.Go(func() { s.run(ctx) })
-		return newFollower(c, s, emit).run(ctx)
+		f := follower{client: c, subscription: s, emit: emit}
+		return f.run(ctx)
 	})
 }
 
