@@ -3,15 +3,16 @@ package dashboard
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
-// maxViews is the maximum number of entries in a cache. A full cache is cleared.
+// maxViews is the maximum number of entries in a cache.
 const maxViews = 64
 
 var errUnavailable = errors.New("cache is busy or backing off after a failed load")
@@ -21,10 +22,8 @@ var errUnavailable = errors.New("cache is busy or backing off after a failed loa
 type cache[T any] struct {
 	maxWait time.Duration // how long to wait for other loads to finish
 	backoff time.Duration // how long to suspend loading after a failure
-	loading chan struct{} // semaphore held during a load
-
-	mu      sync.Mutex // guards the fields below; never held during a load
-	entries map[view]cacheEntry[T]
+	entries *lru.Cache[view, cacheEntry[T]]
+	loading chan struct{} // semaphore held during a load; guards retryAt
 	retryAt time.Time
 }
 
@@ -34,20 +33,16 @@ type cacheEntry[T any] struct {
 }
 
 func newCache[T any](maxWait, backoff time.Duration) *cache[T] {
-	return &cache[T]{
-		maxWait: maxWait,
-		backoff: backoff,
-		loading: make(chan struct{}, 1),
-		entries: map[view]cacheEntry[T]{},
-	}
+	entries, _ := lru.New[view, cacheEntry[T]](maxViews) // fails only for a size below 1
+	return &cache[T]{maxWait: maxWait, backoff: backoff, entries: entries, loading: make(chan struct{}, 1)}
 }
 
 // get returns the cached value for v. On a miss, it calls load and caches the result for the TTL that load
 // returns. The value is shared, so callers must not modify it.
 func (c *cache[T]) get(v view, load func() (T, time.Duration, error)) (T, error) {
 	var zero T
-	if value, found, err := c.lookup(v); found || err != nil {
-		return value, err
+	if entry, _ := c.entries.Get(v); time.Now().Before(entry.expires) {
+		return entry.value, nil
 	}
 	select {
 	case c.loading <- struct{}{}:
@@ -55,36 +50,19 @@ func (c *cache[T]) get(v view, load func() (T, time.Duration, error)) (T, error)
 	case <-time.After(c.maxWait):
 		return zero, errUnavailable
 	}
-	if value, found, err := c.lookup(v); found || err != nil { // another request may have loaded it
-		return value, err
+	if entry, _ := c.entries.Get(v); time.Now().Before(entry.expires) { // another request may have loaded it
+		return entry.value, nil
+	}
+	if time.Now().Before(c.retryAt) {
+		return zero, errUnavailable
 	}
 	value, ttl, err := load()
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if err != nil {
 		c.retryAt = time.Now().Add(c.backoff)
 		return zero, err
 	}
-	if len(c.entries) >= maxViews {
-		clear(c.entries)
-	}
-	c.entries[v] = cacheEntry[T]{value: value, expires: time.Now().Add(ttl)}
+	c.entries.Add(v, cacheEntry[T]{value: value, expires: time.Now().Add(ttl)})
 	return value, nil
-}
-
-// lookup returns the cached value for v. A miss during the backoff period returns errUnavailable.
-func (c *cache[T]) lookup(v view) (value T, found bool, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	now := time.Now()
-	if entry := c.entries[v]; now.Before(entry.expires) {
-		return entry.value, true, nil
-	}
-	if now.Before(c.retryAt) {
-		return value, false, errUnavailable
-	}
-	return value, false, nil
 }
 
 const (

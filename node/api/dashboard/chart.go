@@ -24,6 +24,8 @@ const (
 // and the band shows the range of its observations, without outliers. A vertical bar shows the candle's low and
 // high.
 type chart struct {
+	timeAxis
+	priceAxis
 	Line         string    // SVG path data, one subpath per run of points
 	Band         string    // SVG path data; empty if no point has any spread
 	Bars         string    // SVG path data for the low-high bars; empty if every candle is flat
@@ -63,30 +65,19 @@ func newChart(r *priceRange, policy *consensus.Policy, now time.Time, format pri
 		gap += updates.Heartbeat
 	}
 	trimmed := withoutOutliers(points, policy.MaxDeviation)
-	p := plot{
+	c := &chart{
 		// Extend the axis almost to the present, so that missing prices show as empty space.
 		timeAxis:  newTimeAxis(points, r.since, now.Add(-2*policy.Interval)),
 		priceAxis: newPriceAxis(trimmed),
-		points:    points,
-		runs:      splitAtGaps(trimmed, gap, updates.Holds()),
+		Every:     r.every,
 	}
-	grid, levels := p.levels()
-	hits := p.hits(format)
-	above, below := p.outliers(trimmed)
-	return &chart{
-		Line:   p.line(),
-		Band:   p.band(),
-		Bars:   p.bars(),
-		Above:  above,
-		Below:  below,
-		Dots:   p.dots(),
-		Grid:   grid,
-		Levels: levels,
-		Times:  p.labelRows(),
-		Hits:   hits,
-		Newest: hits[len(hits)-1],
-		Every:  r.every,
-	}
+	c.Grid, c.Levels = c.levels()
+	c.Times = c.labelRows()
+	c.drawRuns(splitAtGaps(trimmed, gap, updates.Holds()))
+	c.drawExtremes(points, trimmed)
+	c.Hits = c.hits(points, format)
+	c.Newest = c.Hits[len(points)-1]
+	return c
 }
 
 // withoutOutliers returns a copy of points in which no observation is further than limit from the signed price.
@@ -126,98 +117,68 @@ func splitAtGaps(points []store.Candle, gap time.Duration, stepped bool) [][]sto
 	return append(runs, run)
 }
 
-// plot combines the points with their axes.
-type plot struct {
-	timeAxis
-	priceAxis
-	points []store.Candle
-	runs   [][]store.Candle // the points without outliers, split where prices are missing
-}
-
-func (p *plot) line() string {
-	var svg strings.Builder
-	for _, run := range p.runs {
-		command := "M"
+// drawRuns draws the line, the band and the dots.
+func (c *chart) drawRuns(runs [][]store.Candle) {
+	hasSpread := false
+	for i, run := range runs {
+		var closes, highs, lows []string
 		for _, at := range run {
-			fmt.Fprintf(&svg, "%s%d %d", command, p.x(at.CloseRound), p.y(at.Close))
-			command = "L"
+			closes = append(closes, c.point(at.CloseRound, at.Close))
+			highs = append(highs, c.point(at.CloseRound, at.SeenHigh))
+			lows = append(lows, c.point(at.CloseRound, at.SeenLow))
+			hasSpread = hasSpread || at.SeenLow != at.SeenHigh
+		}
+		c.Line += polyline(closes)
+		// The band outlines each run: forward along the highest observations, then back along the lowest.
+		slices.Reverse(lows)
+		c.Band += polyline(slices.Concat(highs, lows)) + "Z"
+		if len(run) == 1 || i == len(runs)-1 {
+			c.Dots += "M" + closes[len(run)-1] + "h0" // a zero-length line, which round line caps render as a dot
 		}
 	}
-	return svg.String()
+	if !hasSpread {
+		c.Band = ""
+	}
 }
 
-// band outlines each run: forward along the highest observations, then back along the lowest.
-func (p *plot) band() string {
-	if !slices.ContainsFunc(slices.Concat(p.runs...), func(at store.Candle) bool { return at.SeenLow != at.SeenHigh }) {
-		return ""
-	}
-	var svg strings.Builder
-	for _, run := range p.runs {
-		command := "M"
-		for _, at := range run {
-			fmt.Fprintf(&svg, "%s%d %d", command, p.x(at.CloseRound), p.y(at.SeenHigh))
-			command = "L"
-		}
-		for _, at := range slices.Backward(run) {
-			fmt.Fprintf(&svg, "L%d %d", p.x(at.CloseRound), p.y(at.SeenLow))
-		}
-		svg.WriteString("Z")
-	}
-	return svg.String()
-}
-
-func (p *plot) bars() string {
-	var svg strings.Builder
-	for _, at := range p.points {
+// drawExtremes draws the bars, and marks the points that lost their highest or lowest observation to trimming.
+func (c *chart) drawExtremes(points, trimmed []store.Candle) {
+	for i, at := range points {
 		if at.Low != at.High {
-			fmt.Fprintf(&svg, "M%d %dV%d", p.x(at.CloseRound), p.y(at.Low), p.y(at.High))
+			c.Bars += fmt.Sprintf("M%sV%d", c.point(at.CloseRound, at.Low), c.y(at.High))
 		}
-	}
-	return svg.String()
-}
-
-// outliers returns the x positions of the points that lost their highest or lowest observation to trimming.
-func (p *plot) outliers(trimmed []store.Candle) (above, below []float64) {
-	for i, at := range p.points {
-		x := percentOf(p.x(at.CloseRound), chartWidth)
+		x := percentOf(c.x(at.CloseRound), chartWidth)
 		if at.SeenHigh != trimmed[i].SeenHigh {
-			above = append(above, x)
+			c.Above = append(c.Above, x)
 		}
 		if at.SeenLow != trimmed[i].SeenLow {
-			below = append(below, x)
+			c.Below = append(c.Below, x)
 		}
 	}
-	return above, below
 }
 
-// dots draws zero-length lines, which round line caps render as dots.
-func (p *plot) dots() string {
-	var svg strings.Builder
-	for i, run := range p.runs {
-		if len(run) == 1 || i == len(p.runs)-1 {
-			end := run[len(run)-1]
-			fmt.Fprintf(&svg, "M%d %dh0", p.x(end.CloseRound), p.y(end.Close))
-		}
-	}
-	return svg.String()
-}
+// point formats coordinates for SVG path data.
+func (c *chart) point(t time.Time, p price.Price) string { return fmt.Sprint(c.x(t), c.y(p)) }
+
+// polyline returns the SVG path data for a line through points.
+func polyline(points []string) string { return "M" + strings.Join(points, "L") }
 
 // hits divides the chart's width into one hover target per point, split at the midpoints.
-func (p *plot) hits(format priceFormat) []hit {
-	hits := make([]hit, len(p.points))
+func (c *chart) hits(points []store.Candle, format priceFormat) []hit {
+	hits := make([]hit, len(points))
 	left := 0
-	for i := range p.points {
-		at := &p.points[i]
-		x := p.x(at.CloseRound)
+	for i := range points {
+		at := &points[i]
+		x := c.x(at.CloseRound)
 		right := chartWidth
-		if i+1 < len(p.points) {
-			right = (x + p.x(p.points[i+1].CloseRound)) / 2
+		if i+1 < len(points) {
+			right = (x + c.x(points[i+1].CloseRound)) / 2
 		}
 		hits[i] = hit{
 			X:      percentOf(left, chartWidth),
 			Width:  percentOf(right-left, chartWidth),
 			Middle: percentOf(x, chartWidth),
-			Y:      percentOf(p.y(at.Close), chartHeight),
+			Y:      percentOf(c.y(at.Close), chartHeight),
 			Round:  at.CloseRound.Unix(),
 			Text:   input.FormatTime(at.CloseRound) + ": " + format.Price(at.Close),
 			More:   describePoint(at, format),
@@ -284,13 +245,8 @@ func (a priceAxis) levels() (heights []int, labels []string) {
 	steps := int(math.Round((a.high - a.low) / a.step))
 	for i := range steps + 1 {
 		text := strconv.FormatFloat(a.high-float64(i)*a.step, 'f', decimals, 64)
-		whole, fraction, hasFraction := strings.Cut(text, ".")
-		label := groupThousands(whole)
-		if hasFraction {
-			label += "." + fraction
-		}
 		heights = append(heights, chartHeight*i/steps)
-		labels = append(labels, label)
+		labels = append(labels, groupThousands(text))
 	}
 	return heights, labels
 }

@@ -1,5 +1,5 @@
-// Package dashboard serves a node's status page and HTML API reference. Both are rendered on the server and
-// load nothing from other hosts.
+// Package dashboard serves a node's status page and HTML API reference, which are rendered on the server and load
+// nothing from other hosts. It may use the API's view of a node, its status and health, and the store's time series.
 //
 // This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].

@@ -70,11 +70,13 @@ func newChange(from, to price.Price) change {
 	return change{Text: "+" + percent + "%", Direction: "up"}
 }
 
-func groupThousands(whole string) string {
+// groupThousands inserts commas into the whole part of a decimal number.
+func groupThousands(number string) string {
+	whole, _, _ := strings.Cut(number, ".")
 	for i := len(whole) - 3; i > 0; i -= 3 {
-		whole = whole[:i] + "," + whole[i:]
+		number = number[:i] + "," + number[i:]
 	}
-	return whole
+	return number
 }
 
 // maxText is the maximum displayed length of untrusted text, in bytes.
@@ -106,8 +108,7 @@ func (f priceFormat) Price(p price.Price) string {
 	if p.IsZero() {
 		return "no price yet"
 	}
-	whole, fraction, _ := strings.Cut(p.Fixed(int(f)), ".")
-	return groupThousands(whole) + "." + fraction
+	return groupThousands(p.Fixed(int(f)))
 }
 
 // Exact returns p at full precision if the format would round it, and "" otherwise.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/store"
@@ -170,13 +169,11 @@ func sparkline(points []store.Point) string {
 	height := max(high-low, high/minRangeDivisor)
 	middle := (low + high) / 2
 	length := points[len(points)-1].Time.Sub(points[0].Time)
-	var svg strings.Builder
-	command := "M"
+	var line []string
 	for _, p := range points {
 		x := sparklineWidth * p.Time.Sub(points[0].Time).Seconds() / length.Seconds()
 		y := sparklineHeight * (0.5 - (toFloat(p.Price)-middle)/height)
-		fmt.Fprintf(&svg, "%s%.0f %.0f", command, x, y)
-		command = "L"
+		line = append(line, fmt.Sprintf("%.0f %.0f", x, y))
 	}
-	return svg.String()
+	return polyline(line)
 }

@@ -61,38 +61,32 @@ func readRange(ctx context.Context, n api.Node, v view) (*priceRange, time.Durat
 		Every: candleLength(now.Sub(since), policy.Interval),
 		Since: cmp.Or(held.Time, since),
 	}
-	page, err := series.Candles(ctx, q)
-	if err != nil {
-		return nil, 0, err
-	}
-	if !page.Next.IsZero() { // partial result; Series caches it, so the next load gets further
-		return rangeOf(&page, since, q.Every), minStoredAge, nil
+	coarse, err := readCandles(ctx, series, q, since)
+	if err != nil || coarse.partial { // Series caches a partial result, so the next load gets further
+		return coarse, minStoredAge, err
 	}
 	cacheFor := untilWindowShifts(&policy, since)
 
 	// If the prices cover only part of the period, as on a new network, use shorter candles.
 	first := now
-	if len(page.Candles) > 0 {
-		first = page.Candles[len(page.Candles)-1].OpenRound
+	if len(coarse.candles) > 0 {
+		first = coarse.candles[0].OpenRound
 	}
-	finer := q
-	finer.Every = candleLength(now.Sub(first), policy.Interval)
-	if finer.Every < q.Every {
-		if detailed, ok := readDetail(ctx, series, finer); ok {
-			return rangeOf(&detailed, since, finer.Every), cacheFor, nil
+	if q.Every = candleLength(now.Sub(first), policy.Interval); q.Every < coarse.every {
+		if detailed, err := readCandles(ctx, series, q, since); err != nil {
+			faultlog.Record(ctx, "status page: load chart detail", err)
+		} else if !detailed.partial {
+			return detailed, cacheFor, nil
 		}
 	}
-	return rangeOf(&page, since, q.Every), cacheFor, nil
+	return coarse, cacheFor, nil
 }
 
-// readDetail reloads a range with shorter candles. ok is false if the query fails or its result is partial.
-func readDetail(ctx context.Context, s *store.Series, q store.CandleQuery) (_ store.CandlePage, ok bool) {
+// readCandles loads the range that starts at since. q starts earlier if a price is carried into the range.
+func readCandles(ctx context.Context, s *store.Series, q store.CandleQuery, since time.Time) (*priceRange, error) {
 	page, err := s.Candles(ctx, q)
-	if err != nil {
-		faultlog.Record(ctx, "status page: load chart detail", err)
-		return store.CandlePage{}, false
-	}
-	return page, page.Next.IsZero()
+	slices.Reverse(page.Candles)
+	return &priceRange{since: since, every: q.Every, candles: page.Candles, partial: !page.Next.IsZero()}, err
 }
 
 var candleLengths = []time.Duration{
@@ -129,41 +123,31 @@ type priceRange struct {
 	partial   bool           // older prices are still loading
 }
 
-// shownRange returns the prices to chart for v. The range is empty if v needs the database and the database
-// is unavailable.
+// shownRange returns the prices to chart for v: a copy of stored, merged with the rounds in memory, which may not be
+// stored yet. rounds are newest first. The range is empty if v needs the database and the database is unavailable.
+//
+// The "Latest" chart has one candle per round. There, a quiet round carries the previous price forward.
 func shownRange(v view, stored *priceRange, rounds []history.Round) *priceRange {
-	switch {
-	case v.period == "":
-		return latestRange(rounds, v.pair)
-	case stored == nil:
+	isLatest := v.period == ""
+	if isLatest {
+		stored = &priceRange{every: time.Second}
+	} else if stored == nil {
 		return &priceRange{}
 	}
-	return stored.withRounds(rounds, v.pair)
-}
-
-func rangeOf(page *store.CandlePage, since time.Time, every time.Duration) *priceRange {
-	slices.Reverse(page.Candles)
-	return &priceRange{since: since, every: every, candles: page.Candles, partial: !page.Next.IsZero()}
-}
-
-// latestRange converts rounds, given newest first, to one candle each. A quiet round carries the previous
-// price forward, and a round without a price is skipped.
-func latestRange(rounds []history.Round, pair price.Pair) *priceRange {
-	var candles []store.Candle
-	var heldRound time.Time
+	shown := *stored
+	shown.candles = slices.Clone(stored.candles)
 	for _, r := range slices.Backward(rounds) {
-		p := priceOf(&r, pair)
-		switch {
-		case p.Price != nil:
-			candles = append(candles, candleOf(r.RoundTime.Time, &p))
-		case !p.Held.IsZero():
-			if len(candles) == 0 {
-				heldRound = p.HeldRound.Start()
+		switch p := priceOf(&r, v.pair); {
+		case p.Price != nil && !r.RoundTime.Before(shown.since):
+			shown.add(candleOf(r.RoundTime.Time, &p))
+		case isLatest && !p.Held.IsZero():
+			if len(shown.candles) == 0 {
+				shown.heldRound = p.HeldRound.Start()
 			}
-			candles = append(candles, flatCandle(r.RoundTime.Time, p.Held))
+			shown.add(flatCandle(r.RoundTime.Time, p.Held))
 		}
 	}
-	return &priceRange{every: time.Second, candles: candles, heldRound: heldRound}
+	return &shown
 }
 
 // flatCandle returns a candle that carries price p forward to time t.
@@ -180,26 +164,13 @@ func candleOf(round time.Time, p *history.Price) store.Candle {
 	return c
 }
 
-// roundsToAdd returns how many recent rounds to pass to withRounds.
+// roundsToAdd returns how many recent rounds to pass to shownRange.
 func (r *priceRange) roundsToAdd(interval time.Duration, now time.Time) int {
 	storedUntil := r.since
 	if len(r.candles) > 0 {
 		storedUntil = r.candles[len(r.candles)-1].CloseRound
 	}
 	return min(chartRounds+max(0, int(now.Sub(storedUntil)/interval)), maxUnstoredRounds)
-}
-
-// withRounds returns a copy of the range merged with in-memory rounds, which may not be stored yet.
-func (r *priceRange) withRounds(rounds []history.Round, pair price.Pair) *priceRange {
-	merged := *r
-	merged.candles = slices.Clone(r.candles)
-	for _, round := range slices.Backward(rounds) {
-		p := priceOf(&round, pair)
-		if p.Price != nil && !round.RoundTime.Before(r.since) {
-			merged.add(candleOf(round.RoundTime.Time, &p))
-		}
-	}
-	return &merged
 }
 
 // add merges a round into the candle that covers it. It is idempotent.
