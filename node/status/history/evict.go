@@ -183,14 +183,10 @@ func (h *History) forgetFuturePrices(c *consensus.Certificate) {
 		h.attempts = slices.Delete(h.attempts, i, i+1)
 	}
 	for _, newest := range h.newestOfAll(c.Pairs) {
-		if newest.certified > lastStarted {
-			newest.certified = 0
-		}
-		if newest.quiet > lastStarted {
-			newest.quiet = 0
-		}
-		if newest.halted > lastStarted {
-			newest.halted = 0
+		for _, round := range []*consensus.Round{&newest.certified, &newest.quiet, &newest.halted} {
+			if *round > lastStarted {
+				*round = 0
+			}
 		}
 	}
 }

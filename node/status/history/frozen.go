@@ -29,11 +29,7 @@ const (
 	quietTolerance = 2_500
 )
 
-// freezeDetector detects prices that one source has stopped updating.
-type freezeDetector struct {
-	peg      price.Price     // 1
-	lastMove consensus.Round // last round in which any unpegged price changed
-}
+var peg, _ = price.Parse("1") // never fails
 
 // lastPrice is the last price that a source returned for a pair.
 type lastPrice struct {
@@ -43,31 +39,27 @@ type lastPrice struct {
 	frozen bool            // once set, stays set until the price changes
 }
 
-func newFreezeDetector() freezeDetector {
-	one, _ := price.Parse("1") // never fails
-	return freezeDetector{peg: one}
-}
-
-func (d *freezeDetector) recordPrice(last *lastPrice, p price.Price, round consensus.Round) {
+// recordPrice records the source's price for the pair that last belongs to.
+func (s *sourceTracker) recordPrice(last *lastPrice, p price.Price, round consensus.Round) {
 	switch {
 	case p.IsZero(): // a failed fetch neither repeats the price nor changes it
 	case p == last.price:
 		last.rounds++
-	case p.Within(d.peg, pegTolerance): // not tracked
+	case p.Within(peg, pegTolerance): // not tracked
 		*last = lastPrice{}
 	default:
 		*last = lastPrice{price: p, since: round}
-		d.lastMove = round
+		s.lastMove = round
 	}
 }
 
 // describeFrozen marks frozen prices and describes them, oldest first. It returns "" if none is frozen.
-func (d *freezeDetector) describeFrozen(results []pairResult, round consensus.Round) string {
-	for i := range results {
-		r := &results[i]
-		r.last.frozen = r.last.frozen || d.isFrozen(r, round)
+func (s *sourceTracker) describeFrozen(round consensus.Round) string {
+	for i := range s.results {
+		r := &s.results[i]
+		r.last.frozen = r.last.frozen || s.isFrozen(r, round)
 	}
-	frozen := matching(results, func(r *pairResult) bool { return r.last.frozen })
+	frozen := s.matching(func(r *pairResult) bool { return r.last.frozen })
 	slices.SortStableFunc(frozen, func(a, b *pairResult) int { return cmp.Compare(a.last.since, b.last.since) })
 	return describe(frozen, func(r *pairResult) string {
 		return fmt.Sprintf("%s has been stuck at %s since %s", r.pair, r.last.price, input.FormatTime(r.last.since.Start()))
@@ -76,10 +68,10 @@ func (d *freezeDetector) describeFrozen(results []pairResult, round consensus.Ro
 
 // isFrozen reports whether a price fetched in this round is frozen. An unchanged price is attributed to a
 // quiet market only if other sources confirm it and this source's other prices are moving.
-func (d *freezeDetector) isFrozen(r *pairResult, round consensus.Round) bool {
+func (s *sourceTracker) isFrozen(r *pairResult, round consensus.Round) bool {
 	longAgo := func(then consensus.Round) bool { return round >= then+frozenSeconds }
 	if r.round != round || r.missing || r.last.rounds < frozenRounds || !longAgo(r.last.since) {
 		return false
 	}
-	return longAgo(d.lastMove) || r.alone || r.distance > quietTolerance
+	return longAgo(s.lastMove) || r.alone || r.distance > quietTolerance
 }

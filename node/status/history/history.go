@@ -1,6 +1,8 @@
-// Package history keeps an in-memory record of recent rounds: their prices, observations and signatures. It
-// does no I/O and gets the time from its caller. Memory use is capped at MaxBytes by evicting the oldest
-// attempts, which also expire after a few days.
+// Package history keeps an in-memory record of recent rounds (their prices, observations and signatures) and of the
+// health of the node's price sources. It may use consensus and agreement, but does no I/O and gets the time from its
+// caller.
+//
+// Memory use is capped at MaxBytes by evicting the oldest attempts, which also expire after a few days.
 //
 // This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
@@ -64,6 +66,7 @@ func NewWithClock(policy consensus.Policy, self signing.Address, now func() time
 		began:       policy.RoundAt(started),
 		newest:      make([]newestRounds, len(policy.Pairs)),
 		evictedRows: map[price.Pair]priceRow{},
+		sources:     sourceTrackers{thin: map[price.Pair]thinPair{}},
 	}
 }
 
@@ -148,11 +151,11 @@ type attempt struct {
 	consensus.Attempt
 	state        consensus.AttemptState // zero until the attempt has ended
 	ended        bool
-	certificates []*consensus.Certificate   // in arrival order
-	stored       map[price.Pair]StoredPrice // only for certified pairs
-	fetched      fetched                    // responses from this node's sources
-	halted       []price.Pair               // pairs that the fetch found halted
-	bytes        int                        // contribution to History.bytes
+	certificates []*consensus.Certificate      // in arrival order
+	stored       map[price.Pair]*consensus.Row // StoredPrice.Row, which may be nil; only for certified pairs
+	fetched      fetched                       // responses from this node's sources
+	halted       []price.Pair                  // pairs that the fetch found halted
+	bytes        int                           // contribution to History.bytes
 }
 
 // inRound returns the attempts that belong to round r. attempts must be sorted.
@@ -185,9 +188,9 @@ type priceRow struct {
 // priceRow returns the row for a pair, which must have a certificate in this attempt. A row read from the
 // database takes precedence over the node's own certificate, so that all nodes show the same price.
 func (a *attempt) priceRow(network string, pair price.Pair) priceRow {
-	s, stored := a.stored[pair]
-	if s.Row != nil {
-		return priceRow{row: *s.Row, stored: true}
+	row, stored := a.stored[pair]
+	if row != nil {
+		return priceRow{row: *row, stored: true}
 	}
 	return priceRow{row: a.certificate(pair).Row(network, pair), stored: stored}
 }
@@ -240,8 +243,8 @@ func (a *attempt) proposals() []consensus.ProposalState {
 
 // hasID reports whether the ID of any stored or proposed price starts with prefix.
 func (a *attempt) hasID(prefix []byte) bool {
-	for _, s := range a.stored {
-		if s.Row != nil && bytes.HasPrefix(s.Row.ID[:], prefix) {
+	for _, row := range a.stored {
+		if row != nil && bytes.HasPrefix(row.ID[:], prefix) {
 			return true
 		}
 	}

@@ -12,12 +12,9 @@ import (
 
 // This file follows one source's results for one pair. source_state.go sums them up for each source.
 
-const (
-	// persistentRounds is how many fetches make a problem persistent, as in the sources check.
-	persistentRounds = 3
-	// unconfirmedRounds is how long the other sources may fail before a pair counts as having only one source.
-	unconfirmedRounds = 3
-)
+// persistentRounds is how many fetches in a row make a problem persistent, as in the sources check. That includes a
+// pair that is thin, or whose other sources all fail.
+const persistentRounds = 3
 
 // pairResult is a source's most recent result for a pair, and how long its problems with that pair have lasted.
 type pairResult struct {
@@ -41,7 +38,7 @@ type pairResult struct {
 	last           lastPrice
 }
 
-// update records a fetch. It leaves badRounds to countBadRound, and last to the freezeDetector.
+// update records a fetch. It leaves badRounds to countBadRound, and last to recordPrice.
 func (r *pairResult) update(round consensus.Round, q *price.Quote, source *price.SourcePrice, all *medians) {
 	r.round = round
 	r.err = source.Err
@@ -85,7 +82,7 @@ func (r *pairResult) countAlone(q *price.Quote) {
 	case slices.ContainsFunc(q.Sources, mayRecover):
 		r.aloneRounds++
 	default:
-		r.aloneRounds = unconfirmedRounds
+		r.aloneRounds = persistentRounds
 	}
 }
 

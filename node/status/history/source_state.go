@@ -37,10 +37,10 @@ type sourceTrackers struct {
 // sourceTracker tracks the health of one price source.
 type sourceTracker struct {
 	SourceState
-	emptyRounds int          // consecutive rounds without any price
-	pairs       cursor       // indexes results
-	results     []pairResult // one per pair or leg that the source was used for, sorted by pair
-	freeze      freezeDetector
+	emptyRounds int             // consecutive rounds without any price
+	pairs       cursor          // indexes results
+	results     []pairResult    // one per pair or leg that the source was used for, sorted by pair
+	lastMove    consensus.Round // last round in which any unpegged price changed
 }
 
 // recordRound updates the trackers from a round's first fetch.
@@ -71,7 +71,7 @@ func (t *sourceTrackers) tracker(name string) *sourceTracker {
 			return s
 		}
 	}
-	s := &sourceTracker{SourceState: SourceState{Source: name}, freeze: newFreezeDetector()}
+	s := &sourceTracker{SourceState: SourceState{Source: name}}
 	t.trackers = append(t.trackers, s)
 	return s
 }
@@ -88,17 +88,17 @@ func (s *sourceTracker) recordResult(round consensus.Round, q *price.Quote, sour
 	case source.Steady, r.halted, r.isUnlisted(): // the price isn't expected to move
 		r.last = lastPrice{}
 	case source.Conversion != nil: // a moving leg would hide a frozen market
-		s.freeze.recordPrice(&r.last, source.Conversion.Price, round)
+		s.recordPrice(&r.last, source.Conversion.Price, round)
 	default:
-		s.freeze.recordPrice(&r.last, source.Price, round)
+		s.recordPrice(&r.last, source.Price, round)
 	}
 }
 
 // updateState derives the SourceState, once a round's results have been recorded. hasFetchedAll says whether the node
 // has fetched each of its pairs at least once. Until then, nobody can tell that a source lists none of them.
 func (s *sourceTracker) updateState(round consensus.Round, maxDeviation uint64, hasFetchedAll bool) {
-	s.Frozen = s.freeze.describeFrozen(s.results, round)
-	s.NotAsked = len(matching(s.results, func(r *pairResult) bool { return r.skipped && r.round == round }))
+	s.Frozen = s.describeFrozen(round)
+	s.NotAsked = len(s.matching(func(r *pairResult) bool { return r.skipped && r.round == round }))
 	s.Unconfirmed = s.describeUnconfirmed()
 
 	mayBeListed := func(r pairResult) bool { return !r.isUnlisted() }
@@ -177,7 +177,7 @@ func (s *sourceTracker) findPairProblems(round consensus.Round, maxDeviation uin
 
 // otherProblems returns the persistent problems of one kind, newest first, except those that would repeat worst.
 func (s *sourceTracker) otherProblems(worst *pairResult, isOfKind func(*pairResult) bool) []*pairResult {
-	others := matching(s.results, func(r *pairResult) bool {
+	others := s.matching(func(r *pairResult) bool {
 		isPersistent := r.canBeFaulty() && !r.isDelisted() && r.badRounds >= persistentRounds
 		repeatsWorst := PairOf(r.pair) == PairOf(worst.pair) && r.missing == worst.missing
 		return isPersistent && isOfKind(r) && !repeatsWorst
@@ -187,7 +187,7 @@ func (s *sourceTracker) otherProblems(worst *pairResult, isOfKind func(*pairResu
 }
 
 func (s *sourceTracker) findDelisted() (d Delisted) {
-	for _, r := range matching(s.results, (*pairResult).isDelisted) {
+	for _, r := range s.matching((*pairResult).isDelisted) {
 		d.Pairs, d.Rounds = append(d.Pairs, r.pair), max(d.Rounds, r.badRounds)
 	}
 	return d
@@ -195,7 +195,7 @@ func (s *sourceTracker) findDelisted() (d Delisted) {
 
 // describeUnconfirmed names the pairs for which this source has persistently been the only one with a price.
 func (s *sourceTracker) describeUnconfirmed() string {
-	alone := matching(s.results, func(r *pairResult) bool { return r.aloneRounds >= unconfirmedRounds })
+	alone := s.matching(func(r *pairResult) bool { return r.aloneRounds >= persistentRounds })
 	switch len(alone) {
 	case 0:
 		return ""
@@ -206,10 +206,10 @@ func (s *sourceTracker) describeUnconfirmed() string {
 }
 
 // matching returns the results with a finding. It omits a leg whose pair has the same finding.
-func matching(results []pairResult, hasFinding func(*pairResult) bool) (found []*pairResult) {
-	for i := range results {
-		if hasFinding(&results[i]) {
-			found = append(found, &results[i])
+func (s *sourceTracker) matching(hasFinding func(*pairResult) bool) (found []*pairResult) {
+	for i := range s.results {
+		if r := &s.results[i]; hasFinding(r) {
+			found = append(found, r)
 		}
 	}
 	return OncePerPair(found, func(r *pairResult) price.Pair { return r.pair })

@@ -159,7 +159,8 @@ func (h *History) describeSources(attempts []*attempt, only price.Pair) (list []
 		}
 	}
 	slices.Reverse(quotes)
-	for _, q := range withLegs(quotes) {
+	for _, q := range OncePerPair(WithLegs(quotes), func(q price.Quote) price.Pair { return q.Pair }) {
+		q.Pair = PairOf(q.Pair)
 		if !h.isSignedBeforeStart(attempts, q.Pair) {
 			list = append(list, SourcesOf(q, h.policy.MaxDeviation))
 		}
@@ -175,26 +176,6 @@ func (h *History) isSignedBeforeStart(attempts []*attempt, pair price.Pair) bool
 	started := h.started.Truncate(time.Millisecond) // like an observation's time
 	isSinceStart := func(o *consensus.Observation) bool { return !o.ObservedAt.Before(started) }
 	return a != nil && !slices.ContainsFunc(a.certificate(pair).Observations, isSinceStart)
-}
-
-// withLegs returns the quotes, followed by the legs of their conversions that aren't among them. The result
-// has one quote per pair, so it doesn't suit checks: a signed coin can hide the leg of a currency with its symbol.
-func withLegs(quotes []price.Quote) []price.Quote {
-	all := slices.Clip(quotes)
-	var seen []*price.Quote
-	for i := 0; i < len(all); i++ { // a leg may have legs
-		for k := range all[i].Sources {
-			c := all[i].Sources[k].Conversion
-			if c == nil || slices.Contains(seen, c.Leg) {
-				continue
-			}
-			seen = append(seen, c.Leg)
-			if !slices.ContainsFunc(all, func(q price.Quote) bool { return q.Pair == c.Leg.Pair }) {
-				all = append(all, *c.Leg)
-			}
-		}
-	}
-	return all
 }
 
 // SourcesOf returns the per-source details of a quote. maxDeviation is GP_MAXDEVIATION in ppm.

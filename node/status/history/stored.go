@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -26,11 +27,11 @@ func (h *History) Stored(list []StoredPrice) (rows []consensus.Row) {
 		if a == nil {
 			continue
 		}
-		previous, known := a.stored[s.Pair]
-		addsRow := s.Row != nil && previous.Row == nil
-		if !known || addsRow {
-			a.markStored(s)
+		if a.stored == nil {
+			a.stored = make(map[price.Pair]*consensus.Row, len(a.certificate(s.Pair).Pairs))
 		}
+		previous, known := a.stored[s.Pair]
+		a.stored[s.Pair] = cmp.Or(previous, s.Row)
 		if !known {
 			rows = append(rows, a.priceRow(h.policy.Network, s.Pair).row)
 		}
@@ -40,20 +41,4 @@ func (h *History) Stored(list []StoredPrice) (rows []consensus.Row) {
 	}
 	h.trimMemory(changed...)
 	return rows
-}
-
-func (a *attempt) markStored(s StoredPrice) {
-	if a.stored == nil {
-		a.stored = make(map[price.Pair]StoredPrice, a.certifiedPairs())
-	}
-	a.stored[s.Pair] = s
-}
-
-// certifiedPairs returns the total number of pairs in the attempt's certificates.
-func (a *attempt) certifiedPairs() int {
-	pairs := 0
-	for _, c := range a.certificates {
-		pairs += len(c.Pairs)
-	}
-	return pairs
 }

@@ -7,9 +7,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// thinRounds is how many fetches in a row must find a pair thin before it is reported.
-const thinRounds = 3
-
 // thinPair is a pair or leg that had too few sources for its tolerance when it was last fetched.
 type thinPair struct {
 	last   price.Quote
@@ -22,9 +19,6 @@ func (t *sourceTrackers) recordThin(q *price.Quote) {
 		delete(t.thin, q.Pair)
 		return
 	}
-	if t.thin == nil {
-		t.thin = map[price.Pair]thinPair{}
-	}
 	t.thin[q.Pair] = thinPair{last: *q, rounds: t.thin[q.Pair].rounds + 1}
 }
 
@@ -34,7 +28,7 @@ func (h *History) Thin() (quotes []price.Quote) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, pair := range h.sources.thin {
-		if pair.rounds >= thinRounds {
+		if pair.rounds >= persistentRounds {
 			quotes = append(quotes, pair.last)
 		}
 	}
