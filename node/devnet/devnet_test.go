@@ -103,8 +103,7 @@ func options(t *testing.T) (devnet.Options, *output) {
 		t.Fatal(err)
 	}
 	return devnet.Options{
-		Scenario: &devnet.Scenario{},
-		Nodes:    devnet.MinNodes, Interval: time.Second, Settle: time.Second, Flush: time.Second,
+		Nodes: devnet.MinNodes, Interval: time.Second, Settle: time.Second, Flush: time.Second,
 		Data: filepath.Join(dir, "net"), Pairs: "ETH-USD", Prices: file, API: "127.0.0.1:0", Program: "gp", Version: "v1",
 		Out: out, Log: slog.New(slog.DiscardHandler),
 	}, out
@@ -114,7 +113,6 @@ func TestDevnetSignsStoresAndPrintsSummary(t *testing.T) {
 	t.Parallel()
 	skip.UnlessSlow(t)
 	o, out := options(t)
-	o.Scenario = nil
 	o.Pairs = "btc/usd" // a single pair gets the file's prices unscaled
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -242,12 +240,12 @@ func TestRunRejectsInvalidOptionsWithoutSummary(t *testing.T) {
 		"no recording":         {func(o *devnet.Options) { o.Prices = "nowhere.csv" }, "--prices must be auto, live or"},
 		"address":              {func(o *devnet.Options) { o.API = "nowhere" }, "address…--api"},
 		"database":             {func(o *devnet.Options) { o.Database = "mysql://x" }, "open database"},
-		"negative delay":       {func(o *devnet.Options) { o.Scenario.FaultsAfter = -1 }, "--faults-after…negative"},
-		"unknown culprit":      {func(o *devnet.Options) { o.Scenario.Faults = faults{"node4": {Lie: 1}} }, "choose from: node1, node2, node3, coinbase,"},
-		"unused exchange":      {func(o *devnet.Options) { o.Scenario.Faults = faults{"binance": {Lie: 1}} }, `no node or exchange named "binance"`},
-		"first node offline":   {func(o *devnet.Options) { o.Scenario.Faults = faults{"node1": {Silent: true}} }, "node1 serves the status page"},
-		"live faulty exchange": {func(o *devnet.Options) { o.Scenario.Faults, o.Prices = faults{"kraken": {Lie: 1}}, "live" }, "needs recorded prices"},
-		"unknown source":       {func(o *devnet.Options) { o.Scenario.Settings = map[string]string{"GP_SOURCES": "nasdaq"} }, "GP_SOURCES"},
+		"negative delay":       {func(o *devnet.Options) { o.FaultsAfter = -1 }, "--faults-after…negative"},
+		"unknown culprit":      {func(o *devnet.Options) { o.Faults = faults{"node4": {Lie: 1}} }, "choose from: node1, node2, node3, coinbase,"},
+		"unused exchange":      {func(o *devnet.Options) { o.Faults = faults{"binance": {Lie: 1}} }, `no node or exchange named "binance"`},
+		"first node offline":   {func(o *devnet.Options) { o.Faults = faults{"node1": {Silent: true}} }, "node1 serves the status page"},
+		"live faulty exchange": {func(o *devnet.Options) { o.Faults, o.Prices = faults{"kraken": {Lie: 1}}, "live" }, "needs recorded prices"},
+		"unknown source":       {func(o *devnet.Options) { o.Settings = map[string]string{"GP_SOURCES": "nasdaq"} }, "GP_SOURCES"},
 		"stopped at once":      {func(o *devnet.Options) { o.Duration = 1 }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -396,8 +394,8 @@ func TestInjectedFaultIsNamedAndNeverSigned(t *testing.T) {
 				skip.UnlessSlow(t)
 			}
 			o, out := options(t)
-			o.Nodes, o.Scenario.Faults, o.Scenario.FaultsAfter = 4, test.faults, time.Second
-			o.Scenario.Settings = map[string]string{"GP_PRICERULE": test.rule}
+			o.Nodes, o.Faults, o.FaultsAfter = 4, test.faults, time.Second
+			o.Settings = map[string]string{"GP_PRICERULE": test.rule}
 			start(t, o)
 			out.wait(t, test.want)
 			text := out.String()
@@ -416,8 +414,8 @@ func TestLineShowsThatNodesAgreeOnlyWithinTheTolerance(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
 	o, out := options(t)
-	o.Nodes, o.Scenario.Faults = 4, faults{"node3": {Lie: 50_000}, "node4": {Lie: 50_000}}
-	o.Scenario.Settings = map[string]string{"GP_QUORUMTOLERANCE": "20%"}
+	o.Nodes, o.Faults = 4, faults{"node3": {Lie: 50_000}, "node4": {Lie: 50_000}}
+	o.Settings = map[string]string{"GP_QUORUMTOLERANCE": "20%"}
 	start(t, o)
 	out.wait(t, "4 of 4 nodes agree within 20%, safety margin 1  no majority is close to the median, node3 is 5.00% too high")
 }
@@ -425,7 +423,7 @@ func TestLineShowsThatNodesAgreeOnlyWithinTheTolerance(t *testing.T) {
 func TestSettingsApplyOrAreReportedAsIgnored(t *testing.T) {
 	t.Parallel()
 	o, out := options(t)
-	o.Scenario.Settings = map[string]string{"GP_SOURCES": "kraken,gemini", "GP_NETWORK": "acme", "GP_PRIVATEKEY": "secret"}
+	o.Settings = map[string]string{"GP_SOURCES": "kraken,gemini", "GP_NETWORK": "acme", "GP_PRIVATEKEY": "secret"}
 	start(t, o)
 	out.wait(t, "ignores GP_NETWORK, GP_PRIVATEKEY…gp devnet --help")
 	out.wait(t, "3 of 3 nodes agree")
@@ -441,7 +439,7 @@ func TestTwoDisagreeingSourcesAreBothNamed(t *testing.T) {
 	t.Parallel()
 	skip.UnlessSlow(t)
 	o, out := options(t)
-	o.Scenario.Settings, o.Scenario.Faults = map[string]string{"GP_SOURCES": "coinbase,kraken"}, faults{"kraken": {Lie: -30_000}}
+	o.Settings, o.Faults = map[string]string{"GP_SOURCES": "coinbase,kraken"}, faults{"kraken": {Lie: -30_000}}
 	start(t, o)
 	out.wait(t, "coinbase disagrees, kraken disagrees\n")
 }

@@ -18,7 +18,8 @@ func TestAnnouncementWarnsThatSkewedPrimaryIsSigned(t *testing.T) {
 		want         bool
 	}{{"coinbase", "first", true}, {"kraken", "first", false}, {"coinbase", "median", false}} {
 		var out strings.Builder
-		d := &devnet{Options: Options{Out: &out}, Scenario: Scenario{
+		d := &devnet{Options: Options{
+			Out:      &out,
 			Settings: map[string]string{"GP_PRICERULE": test.rule},
 			Faults:   map[string]source.Fault{test.faulty: {Lie: 9_000}},
 		}}

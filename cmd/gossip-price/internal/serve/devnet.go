@@ -47,7 +47,7 @@ These settings apply as they do on a node:
   gossip-price devnet --feeds feeds.yaml
   gossip-price devnet --pairs 100 --data ./net`,
 	}
-	o := devnet.Options{Version: env.Version, Program: cli.CalledAs(), Scenario: &devnet.Scenario{}}
+	o := devnet.Options{Version: env.Version, Program: cli.CalledAs()}
 	f := c.Flags()
 	cli.IntFlag(f, &o.Nodes, "nodes", 4,
 		fmt.Sprintf("run `N` member nodes, from %d to %d", devnet.MinNodes, devnet.MaxNodes))
@@ -68,7 +68,7 @@ These settings apply as they do on a node:
 	cli.HostPortFlag(f, &o.API, "api", "127.0.0.1:9000", "serve the status page and API on `HOST:PORT`")
 	lie := f.StringSlice("lie", nil, "skew the prices of a node or exchange; `NAME=PERCENT`, such as node4=+5%")
 	offline := f.StringSlice("offline", nil, "take the node or exchange `NAME` offline")
-	cli.DurationFlag(f, &o.Scenario.FaultsAfter, "faults-after", 15*time.Second,
+	cli.DurationFlag(f, &o.FaultsAfter, "faults-after", 15*time.Second,
 		"start --lie and --offline after `DURATION`")
 	level := f.String("log", "warn", "node log `LEVEL`: debug, info, warn or error")
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -84,7 +84,7 @@ These settings apply as they do on a node:
 		if err != nil {
 			return err
 		}
-		o.Scenario.Faults = faults
+		o.Faults = faults
 		if err := applyEnvironment(&o, f.Changed("pairs")); err != nil {
 			return err
 		}
@@ -105,7 +105,7 @@ These settings apply as they do on a node:
 // applyEnvironment applies the GP_ variables that are defaults for flags, and leaves the rest to the devnet.
 func applyEnvironment(o *devnet.Options, hasPairs bool) error {
 	settings := map[string]string{}
-	o.Scenario.Settings = settings
+	o.Settings = settings
 	for _, entry := range os.Environ() {
 		if name, value, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "GP_") && input.Trim(value) != "" {
 			settings[name] = input.Trim(value)
