@@ -1,6 +1,7 @@
-// Package doctor implements the doctor command's checks. It tests a node's settings and the resources they
-// refer to: key, ports, peers, sources and database. It works whether or not the node is running, and it
-// never writes anything.
+// Package doctor tests a node's settings and the resources they refer to: key, ports, peers, sources and database.
+// It may use every part of a node, and the API of a running one, but it never writes anything.
+//
+// It works whether or not the node is running.
 //
 // This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
@@ -139,7 +140,7 @@ func queryRunningNode(ctx context.Context, cfg config.Config, self signing.Addre
 	var network members.Network
 	err := client.Get(ctx, "/v1/network", nil, &network)
 	// While the signer is down, its address is unknown, but the node's signer check names its location.
-	namesKey := func(c health.Check) bool { return isSignerAt(c, cfg.RemoteKey) }
+	namesKey := func(c health.Check) bool { return c.Name == health.SignerCheck && c.Subject == cfg.RemoteKey }
 	signerDown := cfg.RemoteKey != "" && self == signing.Address{}
 	own := err == nil && network.Self == self || signerDown && slices.ContainsFunc(response.Checks, namesKey)
 	if cfg.Bootstrap {
@@ -152,9 +153,9 @@ func queryRunningNode(ctx context.Context, cfg config.Config, self signing.Addre
 	return response.Checks
 }
 
-// isSignerAt reports whether c is the signer check of a node whose key is at location.
-func isSignerAt(c health.Check, location string) bool {
-	return c.Name == health.SignerCheck && c.Subject == location
+// nodeReports reports whether the running node has a check in the given state.
+func (e *examination) nodeReports(name string, state health.State) bool {
+	return slices.ContainsFunc(e.running, func(c health.Check) bool { return c.Name == name && c.State == state })
 }
 
 func (e *examination) checkSettings(context.Context) []health.Check {
@@ -166,9 +167,7 @@ func (e *examination) checkSettings(context.Context) []health.Check {
 		})
 	}
 	// Under Compose, the running node has an address that doctor's environment doesn't.
-	hasPeers := slices.ContainsFunc(e.running, func(c health.Check) bool {
-		return c.Name == health.PeersCheck && c.State == health.OK
-	})
+	hasPeers := e.nodeReports(health.PeersCheck, health.OK)
 	if !hasPeers && !e.cfg.Bootstrap && len(e.cfg.BootstrapAddr) == 0 && policy.At(e.now()).Quorum > 1 {
 		checks = append(checks, withAdvice(warned("bootstrap", "GP_BOOTSTRAPADDR is unset"),
 			"This node can dial only the peers it remembers from its last run.",
@@ -182,9 +181,8 @@ func checkIgnored(warnings []string) []health.Check {
 	if len(warnings) == 0 {
 		return passed("settings", "all %d settings are valid", len(config.Settings()))
 	}
-	check := health.New("settings", health.Warning, health.Named(warnings, "; "))
-	check.Meaning = "The node will start, but these values have no effect, don't work or are unsafe."
-	return []health.Check{check}
+	return withAdvice(warned("settings", "%s", health.Named(warnings, "; ")),
+		"The node will start, but these values have no effect, don't work or are unsafe.", "")
 }
 
 func (e *examination) checkKey(context.Context) []health.Check {

@@ -95,8 +95,7 @@ func (e *examination) isNewNode(ctx context.Context) bool {
 		_, err := os.Stat(e.cfg.JournalPath())
 		return errors.Is(err, fs.ErrNotExist)
 	}
-	hasNoPrice := func(c health.Check) bool { return c.Name == health.PriceCheck && c.State == health.Failing }
-	if !slices.ContainsFunc(e.running, hasNoPrice) {
+	if !e.nodeReports(health.PriceCheck, health.Failing) {
 		return false
 	}
 	var stored struct{ Prices []struct{} }

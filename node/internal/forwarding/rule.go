@@ -1,5 +1,7 @@
 // Package forwarding decides whether a node forwards other nodes' observations, reports and attestations, and when it
-// requests a certificate instead of waiting for those messages. See section 5 of docs/internals/protocol.md.
+// requests a certificate instead of waiting for those messages. It may use consensus, but no network, disk or clock.
+//
+// See section 5 of docs/internals/protocol.md.
 //
 // # The problem
 //

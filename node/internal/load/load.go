@@ -1,5 +1,7 @@
 // Package load detects whether a node's machine is keeping up with its rounds, and decides how many pairs to
-// shed if it is not. Rule numbers refer to docs/internals/protocol.md.
+// shed if it is not. It may use consensus and the clock, but no network or disk.
+//
+// Rule numbers refer to docs/internals/protocol.md.
 //
 // A late attempt alone does not indicate overload, because peers and exchanges can be slow too. The node
 // therefore also measures the wall-clock time of its own work. That includes time spent waiting for a CPU,

@@ -1,4 +1,4 @@
-// Package logattr formats the round attributes of a node's log records.
+// Package logattr formats the round attributes of a node's log records. It may use consensus, but does no I/O.
 package logattr
 
 import (

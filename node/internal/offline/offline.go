@@ -1,4 +1,5 @@
-// Package offline suggests recorded prices to someone who tries a node without internet access.
+// Package offline suggests recorded prices to someone who tries a node without internet access. It may use the
+// settings and the sources' errors, but does no I/O.
 package offline
 
 import (

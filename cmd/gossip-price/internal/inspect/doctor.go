@@ -103,25 +103,23 @@ func formatChecks(checks []health.Check) string {
 	if len(groups) > 0 && b.Len() > 0 {
 		b.WriteString("\nNeeds attention:\n")
 	}
-	for _, group := range failingLast(groups) {
-		for _, c := range group {
-			writeRow(c.State, c.Name, strings.TrimSuffix(c.Detail, c.Background))
-			writeRow("", "", c.Remedy)
-		}
+	for _, c := range failingLast(groups) {
+		writeRow(c.State, c.Name, strings.TrimSuffix(c.Detail, c.Background))
+		writeRow("", "", c.Remedy)
 	}
 	fmt.Fprintf(&b, "\n%d ok, %s, %d failing, %d skipped\n",
 		counts[health.OK], global.Plural(counts[health.Warning], "warning"), counts[health.Failing], counts[skipped])
 	return b.String()
 }
 
-// failingLast moves the groups that have a failing check behind the others.
-func failingLast(groups [][]health.Check) [][]health.Check {
-	var warnings, failing [][]health.Check
+// failingLast joins the groups, with those that have a failing check behind the others.
+func failingLast(groups [][]health.Check) []health.Check {
+	var warnings, failing []health.Check
 	for _, group := range groups {
 		if slices.ContainsFunc(group, func(c health.Check) bool { return c.State == health.Failing }) {
-			failing = append(failing, group)
+			failing = append(failing, group...)
 		} else {
-			warnings = append(warnings, group)
+			warnings = append(warnings, group...)
 		}
 	}
 	return append(warnings, failing...)
