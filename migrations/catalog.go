@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // settingNames translates the most common catalog columns into the SQL that sets them.
@@ -19,12 +19,12 @@ func (m *migration) watchCatalog(ctx context.Context, relations []string) (check
 	if err != nil {
 		return nil, err
 	}
-	before, err := sqlrows.Strings(ctx, m.tx, query, relations)
+	before, err := sqldb.Strings(ctx, m.tx, query, relations)
 	if err != nil {
 		return nil, fmt.Errorf("read catalog before the conversion: %w", err)
 	}
 	return func() error {
-		after, err := sqlrows.Strings(ctx, m.tx, query, relations)
+		after, err := sqldb.Strings(ctx, m.tx, query, relations)
 		if err != nil {
 			return fmt.Errorf("read catalog after the conversion: %w", err)
 		}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // ownedObjects finds the relations $1 and everything that would be dropped with them. It leaves out TOAST tables and
@@ -116,7 +116,7 @@ ORDER BY 1`
 // factsQuery returns a query for everything that the server's catalogs say about the relations $1.
 func (m *migration) factsQuery(ctx context.Context) (string, error) {
 	fields := func(c *systemCatalog) []any { return []any{&c.name, &c.key, &c.hasClassOID, &c.unstable} }
-	catalogs, err := sqlrows.Collect(ctx, m.tx, fields, systemCatalogs)
+	catalogs, err := sqldb.Collect(ctx, m.tx, fields, systemCatalogs)
 	if err != nil {
 		return "", fmt.Errorf("list system catalogs: %w", err)
 	}

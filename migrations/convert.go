@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // conversion lists the statements that change the prices table. Those in rewrite are slow.
@@ -95,7 +95,7 @@ func (m *migration) lock(ctx context.Context, views []string) error {
 	const sameOwner = `SELECT format('ALTER VIEW %s OWNER TO %s', name, relowner::regrole)
 		FROM unnest($1::text[]) WITH ORDINALITY AS views (name, place) JOIN pg_class ON oid = name::regclass
 		ORDER BY place DESC`
-	statements, err := sqlrows.Strings(ctx, m.tx, sameOwner, views)
+	statements, err := sqldb.Strings(ctx, m.tx, sameOwner, views)
 	if err != nil {
 		return fmt.Errorf("read owners of views: %w", err)
 	}
@@ -189,9 +189,9 @@ func (m *migration) readDefinition(ctx context.Context, name string) (definition
 			upper(regexp_replace(type, '^(table|view) | object$', '')), identity, description)
 		FROM owned JOIN pg_description ON (classoid, objoid) = (class, object), pg_identify_object(class, object, objsubid)
 		ORDER BY 1`
-	definition, err1 := sqlrows.Strings(ctx, m.tx, query, name, false)
-	attached, err2 := sqlrows.Strings(ctx, m.tx, query, name, true)
-	commented, err3 := sqlrows.Strings(ctx, m.tx, comments, []string{name})
+	definition, err1 := sqldb.Strings(ctx, m.tx, query, name, false)
+	attached, err2 := sqldb.Strings(ctx, m.tx, query, name, true)
+	commented, err3 := sqldb.Strings(ctx, m.tx, comments, []string{name})
 	if err := cmp.Or(err1, err2, err3); err != nil {
 		return nil, nil, fmt.Errorf("read definition of %s: %w", name, err)
 	}

@@ -10,7 +10,7 @@ import (
 	"ariga.io/atlas/sql/schema"
 
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // The price columns have one of two types. Both represent the same values, and nodes can write to either.
@@ -99,7 +99,7 @@ func (m *migration) useSignedDecimals(ctx context.Context, digits string) error 
 func (m *migration) hasSignedDecimals(ctx context.Context) (bool, error) {
 	const fixed = `SELECT attname FROM pg_attribute WHERE attrelid = 'prices'::regclass
 		AND attname = ANY(string_to_array($1, ' ')) AND format_type(atttypid, atttypmod) = $2`
-	columns, err := sqlrows.Strings(ctx, m.tx, fixed, strings.Join(priceColumns, " "), fixedType)
+	columns, err := sqldb.Strings(ctx, m.tx, fixed, strings.Join(priceColumns, " "), fixedType)
 	if err != nil {
 		return false, fmt.Errorf("read types of the price columns: %w", err)
 	}
@@ -109,7 +109,7 @@ func (m *migration) hasSignedDecimals(ctx context.Context) (bool, error) {
 	// Rows copied from a table of fixedType keep their trailing zeros.
 	const long = `SELECT id FROM prices WHERE scale(price) > min_scale(price)
 		OR scale(lowest) > min_scale(lowest) OR scale(highest) > min_scale(highest) LIMIT 1`
-	rows, err := sqlrows.Strings(ctx, m.tx, long)
+	rows, err := sqldb.Strings(ctx, m.tx, long)
 	if err != nil {
 		return false, fmt.Errorf("check prices for trailing zeros: %w", err)
 	}
@@ -119,7 +119,7 @@ func (m *migration) hasSignedDecimals(ctx context.Context) (bool, error) {
 // hasDigitsCheck reports whether the prices table has the digitsCheck constraint.
 func (m *migration) hasDigitsCheck(ctx context.Context) (bool, error) {
 	const query = "SELECT conname FROM pg_constraint WHERE conrelid = 'prices'::regclass AND conname = $1"
-	found, err := sqlrows.Strings(ctx, m.tx, query, digitsCheck)
+	found, err := sqldb.Strings(ctx, m.tx, query, digitsCheck)
 	if err != nil {
 		return false, fmt.Errorf("look up constraint %s: %w", digitsCheck, err)
 	}

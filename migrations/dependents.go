@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // dependents finds the objects that depend on the columns $1 of prices and its partitions, directly or through views.
@@ -77,9 +77,9 @@ const leafPublications = `SELECT format('ALTER PUBLICATION %I SET (publish_via_p
 // replaceableViews returns the views that depend on the given columns, or on the table if there are none,
 // dependencies first. It fails if other objects stand in the way. It takes no lock that blocks other sessions.
 func (m *migration) replaceableViews(ctx context.Context, columns []string) ([]string, error) {
-	views, err1 := sqlrows.Strings(ctx, m.tx, dependents+" SELECT name FROM views ORDER BY depth, name", columns)
-	others, err2 := sqlrows.Strings(ctx, m.tx, obstacles, columns)
-	fixes, err3 := sqlrows.Strings(ctx, m.tx, leafPublications)
+	views, err1 := sqldb.Strings(ctx, m.tx, dependents+" SELECT name FROM views ORDER BY depth, name", columns)
+	others, err2 := sqldb.Strings(ctx, m.tx, obstacles, columns)
+	fixes, err3 := sqldb.Strings(ctx, m.tx, leafPublications)
 	if err := cmp.Or(err1, err2, err3); err != nil {
 		return nil, fmt.Errorf("find objects that depend on table prices: %w", err)
 	}

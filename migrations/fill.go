@@ -13,7 +13,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/migrations/grants"
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // addFilled applies the changes that add a column with a fill to an existing table, and returns the rest. It keeps the
@@ -115,7 +115,7 @@ func (m *migration) fillInserts(ctx context.Context, schemaName string) error {
 		}
 		trigger, table := fillTrigger(&f), pgx.Identifier{schemaName, f.Table.Name}.Sanitize()
 		createFunction, createTrigger := fillSQL(&f)
-		bodies, err := sqlrows.Strings(ctx, m.tx, query, table, trigger)
+		bodies, err := sqldb.Strings(ctx, m.tx, query, table, trigger)
 		if err != nil {
 			return fmt.Errorf("look up trigger %s: %w", trigger, err)
 		}
@@ -152,7 +152,7 @@ func (m *migration) columnTriggers(ctx context.Context, table string) (triggers 
 		WHERE tgrelid = $1::regclass AND tgenabled <> 'D' ORDER BY 1`
 	fields := func(t *columnTrigger) []any { return []any{&t.name, &t.body, &t.column} }
 	failure, err := m.attempt(ctx, func() (err error) {
-		triggers, err = sqlrows.Collect(ctx, m.tx, fields, query, table)
+		triggers, err = sqldb.Collect(ctx, m.tx, fields, query, table)
 		return err
 	})
 	if failure != nil && !grants.Denied(failure) {

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/partitions"
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // gap is a range of round_time, within one month, that no partition covers.
@@ -68,7 +68,7 @@ func (m *migration) findGaps(ctx context.Context, t *pricesTable) ([]gap, error)
 		FROM (` + partitions.Gaps("'prices'::regclass") + `) gaps
 		ORDER BY gaps.low`
 	fields := func(g *gap) []any { return []any{&g.low, &g.high, &g.partition, &g.hasRows, &g.isPast} }
-	return sqlrows.Collect(ctx, m.tx, fields, query)
+	return sqldb.Collect(ctx, m.tx, fields, query)
 }
 
 // moveRows returns the statements that move the gap's rows from the default partition to the gap's new partition.

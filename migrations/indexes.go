@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // largeTable is the size, in bytes, from which building an index would hold up inserts noticeably.
@@ -198,8 +198,8 @@ func (m *migration) remainingWork(ctx context.Context, i index) (w indexWork, er
 		return w, err
 	}
 	var invalidErr, buildsErr error
-	w.invalid, invalidErr = sqlrows.Strings(ctx, m.tx, invalid, i.name, definition)
-	w.builds, buildsErr = sqlrows.Strings(ctx, m.tx, builds, i.name, definition)
+	w.invalid, invalidErr = sqldb.Strings(ctx, m.tx, invalid, i.name, definition)
+	w.builds, buildsErr = sqldb.Strings(ctx, m.tx, builds, i.name, definition)
 	sizeErr := m.tx.QueryRowContext(ctx, isLarge, i.name, definition, largeTable).Scan(&w.isLarge)
 	if err := cmp.Or(invalidErr, buildsErr, sizeErr); err != nil {
 		return w, fmt.Errorf("find unindexed tables: %w", err)
@@ -232,7 +232,7 @@ const untunedTables = `SELECT oid::regclass FROM (` + leafTables + `) leaves
 // vacuumed rows. By default, up to a sixth of the table isn't vacuumed. New partitions copy the default partition's
 // settings. The statement blocks neither readers nor writers.
 func (m *migration) tuneVacuum(ctx context.Context) error {
-	untuned, err := sqlrows.Strings(ctx, m.tx, untunedTables)
+	untuned, err := sqldb.Strings(ctx, m.tx, untunedTables)
 	if err != nil {
 		return fmt.Errorf("read vacuum settings: %w", err)
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/partitions"
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // addPartitions is the body of the function that creates the partitions for the given months, the current month and
@@ -128,7 +128,7 @@ func (m *migration) rejectChildTables(ctx context.Context) error {
 	} else if is {
 		return errors.New("table prices is a TimescaleDB hypertable, which is already partitioned; run migrate without --partition")
 	}
-	children, err := sqlrows.Strings(ctx, m.tx, "SELECT 'table ' || inhrelid::regclass FROM pg_inherits WHERE inhparent = 'prices'::regclass ORDER BY 1")
+	children, err := sqldb.Strings(ctx, m.tx, "SELECT 'table ' || inhrelid::regclass FROM pg_inherits WHERE inhparent = 'prices'::regclass ORDER BY 1")
 	if err != nil {
 		return fmt.Errorf("find tables that inherit from prices: %w", err)
 	}
@@ -182,11 +182,11 @@ func (t *pricesTable) automation(repair bool) (statements []string) {
 // maintainPartitions updates the function and the partitions' privileges. With repair, it also adds the missing
 // partitions.
 func (m *migration) maintainPartitions(ctx context.Context, t *pricesTable, repair bool) error {
-	restrictions, err := sqlrows.Strings(ctx, m.tx, partitions.Restrictions("'prices'::regclass"))
+	restrictions, err := sqldb.Strings(ctx, m.tx, partitions.Restrictions("'prices'::regclass"))
 	if err != nil {
 		return fmt.Errorf("read privileges on partitions: %w", err)
 	}
-	toSecure, err := sqlrows.Strings(ctx, m.tx, partitions.ToSecure("'prices'::regclass"))
+	toSecure, err := sqldb.Strings(ctx, m.tx, partitions.ToSecure("'prices'::regclass"))
 	if err != nil {
 		return fmt.Errorf("read row-level security of partitions: %w", err)
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // publication is a logical replication publication.
@@ -32,7 +32,7 @@ ORDER BY 1`
 // these rows, and would stop at the first duplicate. Other transactions never see the changed publications.
 func (m *migration) unpublished(ctx context.Context, statements ...string) ([]string, error) {
 	fields := func(p *publication) []any { return []any{&p.name, &p.operations} }
-	publications, err := sqlrows.Collect(ctx, m.tx, fields, pricesPublications)
+	publications, err := sqldb.Collect(ctx, m.tx, fields, pricesPublications)
 	if err != nil {
 		return nil, fmt.Errorf("read publications of table prices: %w", err)
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/gossip-price/gossip-price/migrations/columns"
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // nodeGrants generates the privileges and policies that node roles are missing in the current schema. $1 lists the
@@ -56,7 +56,7 @@ ORDER BY 1)`
 
 // grantToNodes grants every node role the table privileges that this version needs. It never revokes any.
 func (m *migration) grantToNodes(ctx context.Context) error {
-	statements, err := sqlrows.Strings(ctx, m.tx, nodeGrants, columns.Written().String())
+	statements, err := sqldb.Strings(ctx, m.tx, nodeGrants, columns.Written().String())
 	if err != nil {
 		return fmt.Errorf("read privileges of node roles: %w", err)
 	}
@@ -73,7 +73,7 @@ GROUP BY relnamespace, relname, grantee ORDER BY 1`
 // revokeDefaultWrites takes back the write access that default privileges have given other roles to the new tables.
 // Some providers give it to the role of their public HTTP API, through which anyone could delete prices.
 func (m *migration) revokeDefaultWrites(ctx context.Context) error {
-	statements, err := sqlrows.Strings(ctx, m.tx, defaultWrites)
+	statements, err := sqldb.Strings(ctx, m.tx, defaultWrites)
 	if err != nil {
 		return fmt.Errorf("read privileges on the new tables: %w", err)
 	}

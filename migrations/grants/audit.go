@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/partitions"
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // Audit checks the access that all roles have to the tables, which hosting providers often change by default. It
@@ -34,12 +34,12 @@ func Audit(ctx context.Context, databaseURL string) (findings []string, err erro
 		_, err = tx.ExecContext(ctx, "SELECT set_config('search_path', $1, true)", searchPath)
 	}
 	if err == nil {
-		findings, err = sqlrows.Strings(ctx, tx, auditQuery)
+		findings, err = sqldb.Strings(ctx, tx, auditQuery)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("audit database roles: %w", err)
 	}
-	gaps, err := sqlrows.Strings(ctx, tx, fmt.Sprintf(gapsQuery, partitions.Gaps("'prices'::regclass")))
+	gaps, err := sqldb.Strings(ctx, tx, fmt.Sprintf(gapsQuery, partitions.Gaps("'prices'::regclass")))
 	if err != nil && !Denied(err) {
 		return nil, fmt.Errorf("audit partitions: %w", err)
 	}

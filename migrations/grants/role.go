@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/migrations/columns"
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // ErrUnfit is wrapped by errors that reject a URL or role as unsuitable for nodes. These errors name the fix
@@ -123,7 +123,7 @@ func requiredPrivilege(statement string) string {
 // test, because reading the stored password requires a superuser.
 func (r *Role) ensureLogin(ctx context.Context) error {
 	const query = "SELECT coalesce(rolvaliduntil < now(), false)::text FROM pg_roles WHERE rolname = $1"
-	expired, err := sqlrows.Strings(ctx, r.tx, query, r.user)
+	expired, err := sqldb.Strings(ctx, r.tx, query, r.user)
 	if err != nil {
 		return fmt.Errorf("look up role %s: %w", r.name, err)
 	}
@@ -186,7 +186,7 @@ SELECT format(' IN DATABASE %I SET search_path = %I', current_database(), curren
 	WHERE current_schema() <> 'public' AND NOT EXISTS (SELECT FROM settings WHERE wanted)`
 
 func (r *Role) ensureSettings(ctx context.Context) error {
-	changes, err := sqlrows.Strings(ctx, r.tx, settingsQuery, r.user)
+	changes, err := sqldb.Strings(ctx, r.tx, settingsQuery, r.user)
 	if err != nil {
 		return fmt.Errorf("read settings of role %s: %w", r.name, err)
 	}

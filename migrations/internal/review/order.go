@@ -18,7 +18,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
-	"github.com/gossip-price/gossip-price/migrations/internal/sqlrows"
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // input is a column that a fill could use.
@@ -68,7 +68,7 @@ func (r *review) inputsOutsideFile(ctx context.Context) (inputs []input) {
 			EXISTS (SELECT FROM pg_trigger WHERE tgrelid = attrelid AND tgname = ($1 || attname)::name AND tgenabled <> 'D')
 		FROM pg_attribute WHERE attrelid = to_regclass(quote_ident(current_schema()) || '.prices') AND attnum > 0 AND NOT attisdropped`
 	fields := func(in *input) []any { return []any{&in.name, &in.sqlType, &in.generated, &in.filled} }
-	inputs, r.err = sqlrows.Collect(ctx, r.tx, fields, query, schemafile.FillPrefix(r.file.Prices))
+	inputs, r.err = sqldb.Collect(ctx, r.tx, fields, query, schemafile.FillPrefix(r.file.Prices))
 	return slices.DeleteFunc(inputs, func(in input) bool {
 		_, inFile := r.file.Prices.Column(in.name)
 		return inFile

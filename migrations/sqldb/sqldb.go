@@ -1,5 +1,5 @@
-// Package sqlrows reads the result of a query into a slice.
-package sqlrows
+// Package sqldb reads the result of a query into a slice.
+package sqldb
 
 import (
 	"context"
