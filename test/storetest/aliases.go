@@ -39,7 +39,7 @@ func AliasColumns(t testing.TB) []string {
 		}
 		return err
 	}
-	for _, dir := range []string{"consensus/store", "migrations", "cmd/gossip-price/internal/prune"} {
+	for _, dir := range []string{"consensus/store", "migrations"} {
 		if err := fs.WalkDir(module, dir, addFile); err != nil {
 			t.Fatal(err)
 		}

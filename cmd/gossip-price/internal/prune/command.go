@@ -1,4 +1,5 @@
-// Package prune implements the prune command, which deletes old prices beside running nodes.
+// Package prune owns the flags and the output of the prune command, which deletes old prices beside running nodes. It
+// may use the settings and consensus/store/prune, which does the work.
 package prune
 
 import (
@@ -16,7 +17,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
-	"github.com/gossip-price/gossip-price/migrations/grants"
+
+	"github.com/gossip-price/gossip-price/consensus/store/prune"
 )
 
 const help = `Delete the old rounds of one network, for all of its pairs. Without --yes, prune
@@ -75,15 +77,11 @@ func (f *flags) parse(cfg *config.Config, url string, now time.Time) (cutoff tim
 		err = errors.New("--older-than is required: pass an age such as 90d, or a date")
 	case url == "":
 		err = errors.New("--database is required: pass the owner's postgres://... or sqlite:FILE")
-	case now.Sub(cutoff) < cfg.Archive+journalSlack:
-		err = fmt.Errorf("nodes would write these rows again, because their journals keep %gh (GP_ARCHIVE); "+
-			"pass --older-than %gh or more", cfg.Archive.Hours(), (cfg.Archive + journalSlack).Hours())
+	default:
+		err = prune.CheckAge(now.Sub(cutoff), cfg.Archive)
 	}
 	return cutoff.UTC().Truncate(time.Second), err
 }
-
-// journalSlack allows for a journal that is a little late in deleting expired certificates.
-const journalSlack = time.Hour
 
 func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err error) {
 	cfg, err := config.LoadWithoutRoster()
@@ -98,58 +96,52 @@ func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err e
 	if err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
-	t, err := openTable(ctx, url)
+	t, err := prune.Open(ctx, url)
 	if err != nil {
 		return fmt.Errorf("open database: %w", err)
 	}
-	defer func() { err = errors.Join(err, t.close()) }()
+	defer func() { err = errors.Join(err, t.Close()) }()
 	fmt.Fprintf(env.Stderr, "counting the rows before %s in %s\n", input.FormatTime(cutoff), config.RedactURL(url))
 	var expected string
 	if cli.IsSet("GP_NETWORK") {
 		expected = cfg.Network
 	}
-	p, err := t.plan(ctx, cutoff, f.network, expected)
-	if errors.Is(err, global.ErrUsage) {
+	p, err := t.Plan(ctx, cutoff, f.network, expected)
+	if err != nil {
 		return err
 	}
-	if grants.Denied(err) {
-		err = fmt.Errorf("%w; the owner must see every row: ALTER TABLE prices NO FORCE ROW LEVEL SECURITY", err)
-	}
-	if err != nil {
-		return fmt.Errorf("count rows: %w", err)
-	}
-	if _, err := io.WriteString(env.Stdout, p.String()); err != nil {
+	if _, err := io.WriteString(env.Stdout, describe(p)); err != nil {
 		return fmt.Errorf("write plan: %w", err)
 	}
-	if p.rows == 0 && len(p.partitions) == 0 {
+	if p.IsEmpty() {
 		return nil
 	}
 	if !f.yes {
 		fmt.Fprintln(env.Stderr, "nothing was deleted; add --yes to delete")
 		return nil
 	}
-	d := deletion{table: t, plan: p, progress: env.Stderr, reported: time.Now()}
+	var export *prune.Export
 	if f.export != "" {
-		if d.export, err = createExport(f.export); err != nil {
+		if export, err = prune.CreateExport(f.export); err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, d.export.close()) }()
+		defer func() { err = errors.Join(err, export.Close()) }()
 	}
-	err = d.run(ctx)
-	_, writeErr := fmt.Fprintf(env.Stdout, "deleted %s\n", global.Plural(d.deleted, "row"))
+	deleted, err := t.Delete(ctx, p, export, env.Stderr)
+	_, writeErr := fmt.Fprintf(env.Stdout, "deleted %s\n", global.Plural(deleted, "row"))
 	return errors.Join(err, writeErr)
 }
 
-func (p *plan) String() string {
-	if p.rows == 0 && len(p.partitions) == 0 {
+func describe(p *prune.Plan) string {
+	if p.IsEmpty() {
 		return "nothing to delete\n"
 	}
 	var text strings.Builder
-	if p.rows > 0 {
-		fmt.Fprintf(&text, "network %.64s: %s, from %s to %s\n", p.network, global.Plural(p.rows, "row"), p.first, p.last)
+	if p.Rows > 0 {
+		fmt.Fprintf(&text, "network %.64s: %s, from %s to %s\n", p.Network, global.Plural(p.Rows, "row"), p.First, p.Last)
 	}
-	if len(p.partitions) > 0 {
-		fmt.Fprintf(&text, "partitions to drop: %s\n", strings.Join(p.partitions, ", "))
+	if len(p.Partitions) > 0 {
+		fmt.Fprintf(&text, "partitions to drop: %s\n", strings.Join(p.Partitions, ", "))
 	}
 	return text.String()
 }

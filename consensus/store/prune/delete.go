@@ -28,18 +28,25 @@ const (
 
 // deletion carries out a plan. A transaction commits only after its rows are safely in the export.
 type deletion struct {
-	*table
-	plan     *plan
-	export   *export // nil without --export
+	*Table
+	plan     *Plan
+	export   *Export // nil without --export
 	progress io.Writer
 	reported time.Time
 	deleted  int
 	exported int64 // the size of the export in bytes
 }
 
+// Delete carries out a plan, and returns the number of rows that it deleted, even after an error. export may be nil.
+func (t *Table) Delete(ctx context.Context, plan *Plan, export *Export, progress io.Writer) (int, error) {
+	d := deletion{Table: t, plan: plan, export: export, progress: progress, reported: time.Now()}
+	err := d.run(ctx)
+	return d.deleted, err
+}
+
 // run drops partitions only as an optimization: the batches delete whatever is left.
 func (d *deletion) run(ctx context.Context) error {
-	for _, name := range d.plan.partitions {
+	for _, name := range d.plan.Partitions {
 		var reason error
 		before, began := d.exported, time.Now()
 		err := d.step(ctx, func(tx *sql.Tx) (rows int, _ error) {
@@ -58,10 +65,10 @@ func (d *deletion) run(ctx context.Context) error {
 		global.Wait(ctx, min(time.Since(began), 2*time.Second)) // lets the nodes catch up
 	}
 	// Each batch starts where the last one ended, so that it doesn't scan the deleted rows again.
-	for from := "-infinity"; d.plan.rows > 0 && from != d.plan.cutoff; {
+	for from := "-infinity"; d.plan.Rows > 0 && from != d.plan.cutoff; {
 		began := time.Now()
 		err := d.step(ctx, func(tx *sql.Tx) (rows int, err error) {
-			from, rows, err = d.deleteBatch(ctx, tx, d.plan.network, from)
+			from, rows, err = d.deleteBatch(ctx, tx, d.plan.Network, from)
 			return rows, err
 		})
 		if code := pgError(err).Code; code == "23503" || code == "23001" { // foreign_key_violation, restrict_violation
@@ -86,7 +93,7 @@ func (d *deletion) step(ctx context.Context, remove func(*sql.Tx) (int, error)) 
 	}
 	if d.deleted += rows; time.Since(d.reported) > progressInterval {
 		d.reported = time.Now()
-		fmt.Fprintf(d.progress, "deleted %d of %d rows\n", d.deleted, d.plan.rows)
+		fmt.Fprintf(d.progress, "deleted %d of %d rows\n", d.deleted, d.plan.Rows)
 	}
 	return nil
 }
@@ -175,15 +182,15 @@ func (d *deletion) exportRows(ctx context.Context, tx *sql.Tx, query string, arg
 	return rows, err
 }
 
-// export is a CSV file with all columns of the deleted rows.
-type export struct {
+// Export is a CSV file with all columns of the deleted rows.
+type Export struct {
 	file      *os.File
 	csv       *csv.Writer
 	hasHeader bool
 }
 
-// createExport never overwrites a file, which may be the only copy of the rows that an earlier run deleted.
-func createExport(path string) (*export, error) {
+// CreateExport never overwrites a file, which may be the only copy of the rows that an earlier run deleted.
+func CreateExport(path string) (*Export, error) {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("create export: %w; pass a new file to --export", err)
@@ -191,11 +198,11 @@ func createExport(path string) (*export, error) {
 	if dir, err := os.Open(filepath.Dir(path)); err == nil { // not every system can sync a directory
 		_, _ = dir.Sync(), dir.Close()
 	}
-	return &export{file: file, csv: csv.NewWriter(file)}, nil
+	return &Export{file: file, csv: csv.NewWriter(file)}, nil
 }
 
-// close removes an empty export, so that the same command can be repeated.
-func (e *export) close() error {
+// Close removes an empty export, so that the same command can be repeated.
+func (e *Export) Close() error {
 	err := e.file.Close()
 	if !e.hasHeader {
 		err = errors.Join(err, os.Remove(e.file.Name()))
@@ -204,7 +211,7 @@ func (e *export) close() error {
 }
 
 // write adds a row. Errors are left for sync to report.
-func (e *export) write(names, values []string) {
+func (e *Export) write(names, values []string) {
 	if !e.hasHeader {
 		e.hasHeader = true
 		_ = e.csv.Write(names)
@@ -212,7 +219,7 @@ func (e *export) write(names, values []string) {
 	_ = e.csv.Write(values)
 }
 
-func (e *export) sync() (size int64, err error) {
+func (e *Export) sync() (size int64, err error) {
 	e.csv.Flush()
 	size, err = e.file.Seek(0, io.SeekCurrent)
 	if err := errors.Join(err, e.csv.Error(), e.file.Sync()); err != nil {
@@ -222,7 +229,7 @@ func (e *export) sync() (size int64, err error) {
 }
 
 // truncate removes the rows of a transaction that was rolled back, because the batches will export them again.
-func (e *export) truncate(size int64) error {
+func (e *Export) truncate(size int64) error {
 	if e == nil {
 		return nil
 	}

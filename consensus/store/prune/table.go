@@ -1,3 +1,5 @@
+// Package prune deletes old prices beside running nodes, and can export them first. It may use the store and the
+// packages of migrations, but no settings.
 package prune
 
 import (
@@ -7,6 +9,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/stdlib"
@@ -14,27 +17,28 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/migrations/grants"
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
 )
 
-// table is the prices table in Postgres or SQLite. Except for partitions, the same SQL works on both.
-type table struct {
+// Table is the prices table in Postgres or SQLite. Except for partitions, the same SQL works on both.
+type Table struct {
 	db         *sql.DB
 	postgres   bool
 	searchPath string
 	file       store.Prices // checks a SQLite file and, closed last, leaves its WAL as a node would
 }
 
-func openTable(ctx context.Context, databaseURL string) (*table, error) {
-	path, embedded := config.EmbeddedStore(databaseURL)
+// Open opens the table in the database at a URL. Unlike store.Open, it never creates a SQLite file.
+func Open(ctx context.Context, databaseURL string) (*Table, error) {
+	path, embedded := strings.CutPrefix(databaseURL, "sqlite:")
 	if !embedded {
 		cfg, err := pgurl.Parse(databaseURL)
 		if err != nil {
 			return nil, err
 		}
 		db := stdlib.OpenDB(*cfg.ConnConfig)
-		return &table{db: db, postgres: true, searchPath: cfg.ConnConfig.RuntimeParams["search_path"]}, nil
+		return &Table{db: db, postgres: true, searchPath: cfg.ConnConfig.RuntimeParams["search_path"]}, nil
 	}
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
@@ -47,10 +51,11 @@ func openTable(ctx context.Context, databaseURL string) (*table, error) {
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &table{db: db, file: file}, nil
+	return &Table{db: db, file: file}, nil
 }
 
-func (t *table) close() error {
+// Close closes the database.
+func (t *Table) Close() error {
 	err := t.db.Close()
 	if t.file != nil {
 		err = errors.Join(err, t.file.Close())
@@ -67,7 +72,7 @@ const settings = `SELECT set_config('row_security', 'off', true), set_config('st
 	set_config('search_path', coalesce(nullif($1, ''), current_setting('search_path')), true)`
 
 // transact runs work in a transaction, and commits unless it fails.
-func (t *table) transact(ctx context.Context, work func(*sql.Tx) error) error {
+func (t *Table) transact(ctx context.Context, work func(*sql.Tx) error) error {
 	var options sql.TxOptions
 	if t.postgres { // an earlier snapshot would miss the rows that were added while waiting for a lock
 		options.Isolation = sql.LevelReadCommitted
@@ -126,13 +131,29 @@ func (v *textValue) Scan(value any) error {
 	return err
 }
 
-// plan lists what is to be deleted.
-type plan struct {
-	cutoff      string // in the format of SQLite's round_time, which is compared as text
-	network     string
-	rows        int
-	first, last string   // the rounds of the oldest and the newest row
-	partitions  []string // quoted names
+// Plan lists what is to be deleted.
+type Plan struct {
+	Network     string
+	Rows        int
+	First, Last string   // the rounds of the oldest and the newest row
+	Partitions  []string // quoted names
+
+	cutoff string // in the format of SQLite's round_time, which is compared as text
+}
+
+// IsEmpty reports whether there is nothing to delete.
+func (p *Plan) IsEmpty() bool { return p.Rows == 0 && len(p.Partitions) == 0 }
+
+// journalSlack allows for a journal that is a little late in deleting expired certificates.
+const journalSlack = time.Hour
+
+// CheckAge returns an error if nodes would write the rows of that age again. archive is GP_ARCHIVE.
+func CheckAge(age, archive time.Duration) error {
+	if age < archive+journalSlack {
+		return fmt.Errorf("nodes would write these rows again, because their journals keep %gh (GP_ARCHIVE); "+
+			"pass --older-than %gh or more", archive.Hours(), (archive + journalSlack).Hours())
+	}
+	return nil
 }
 
 const (
@@ -145,12 +166,13 @@ const (
 			AND has_table_privilege(oid, 'SELECT') ORDER BY 1`
 )
 
-// plan counts a network's rows before the cutoff. If network is empty, it is the result of onlyNetwork.
-func (t *table) plan(ctx context.Context, cutoff time.Time, network, expected string) (*plan, error) {
-	p := &plan{cutoff: cutoff.Format(consensus.TimeFormat), network: network}
-	return p, t.transact(ctx, func(tx *sql.Tx) (err error) {
+// Plan counts a network's rows before the cutoff. If network is empty, the table must have only one, which must be
+// expected, unless that is empty too. The error wraps global.ErrUsage if the user may mean another network.
+func (t *Table) Plan(ctx context.Context, cutoff time.Time, network, expected string) (*Plan, error) {
+	p := &Plan{cutoff: cutoff.Format(consensus.TimeFormat), Network: network}
+	err := t.transact(ctx, func(tx *sql.Tx) (err error) {
 		if network == "" {
-			p.network, err = onlyNetwork(ctx, tx, expected)
+			p.Network, err = onlyNetwork(ctx, tx, expected)
 		}
 		if err == nil && t.postgres {
 			err = p.findPartitions(ctx, tx)
@@ -158,12 +180,18 @@ func (t *table) plan(ctx context.Context, cutoff time.Time, network, expected st
 		if err != nil {
 			return err
 		}
-		return tx.QueryRowContext(ctx, countRows, p.cutoff, p.network).Scan((*textValue)(&p.first), (*textValue)(&p.last), &p.rows)
+		return tx.QueryRowContext(ctx, countRows, p.cutoff, p.Network).Scan((*textValue)(&p.First), (*textValue)(&p.Last), &p.Rows)
 	})
+	if err == nil || errors.Is(err, global.ErrUsage) {
+		return p, err
+	}
+	if grants.Denied(err) {
+		err = fmt.Errorf("%w; the owner must see every row: ALTER TABLE prices NO FORCE ROW LEVEL SECURITY", err)
+	}
+	return nil, fmt.Errorf("count rows: %w", err)
 }
 
 // onlyNetwork returns the network of all rows, old and new, or "" for an empty table. expected is GP_NETWORK, or empty.
-// The error wraps global.ErrUsage if the user may mean another network.
 func onlyNetwork(ctx context.Context, tx *sql.Tx, expected string) (string, error) {
 	const query = "SELECT (SELECT min(network) FROM prices), (SELECT max(network) FROM prices)"
 	const fix = "add --network NAME to say which one to prune"
@@ -181,7 +209,7 @@ func onlyNetwork(ctx context.Context, tx *sql.Tx, expected string) (string, erro
 }
 
 // findPartitions lists the partitions that contain nothing but rows to delete.
-func (p *plan) findPartitions(ctx context.Context, tx *sql.Tx) error {
+func (p *Plan) findPartitions(ctx context.Context, tx *sql.Tx) error {
 	var allowed bool
 	if err := tx.QueryRowContext(ctx, "SELECT has_table_privilege('prices', 'DELETE')").Scan(&allowed); err != nil {
 		return err
@@ -198,15 +226,15 @@ func (p *plan) findPartitions(ctx context.Context, tx *sql.Tx) error {
 		if shared, err := p.isShared(ctx, tx, name); err != nil {
 			return err
 		} else if !shared {
-			p.partitions = append(p.partitions, name)
+			p.Partitions = append(p.Partitions, name)
 		}
 	}
 	return nil
 }
 
 // isShared reports whether a partition has rows of a network that is to be kept.
-func (p *plan) isShared(ctx context.Context, tx *sql.Tx, partition string) (shared bool, err error) {
+func (p *Plan) isShared(ctx context.Context, tx *sql.Tx, partition string) (shared bool, err error) {
 	query := fmt.Sprintf("SELECT EXISTS (SELECT FROM %s WHERE network <> $1)", partition)
-	err = tx.QueryRowContext(ctx, query, p.network).Scan(&shared)
+	err = tx.QueryRowContext(ctx, query, p.Network).Scan(&shared)
 	return shared, err
 }
