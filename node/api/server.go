@@ -69,9 +69,11 @@ func Listen(ctx context.Context, o Options) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for HTTP: %w", err)
 	}
-	metricsListener, err := listenForMetrics(ctx, o.MetricsAddr)
-	if err != nil {
-		return nil, errors.Join(err, listener.Close())
+	var metricsListener net.Listener
+	if o.MetricsAddr != "" {
+		if metricsListener, err = new(net.ListenConfig).Listen(ctx, "tcp", o.MetricsAddr); err != nil {
+			return nil, errors.Join(fmt.Errorf("listen on GP_METRICSADDR: %w", err), listener.Close())
+		}
 	}
 	registry := newRegistry(o.Version)
 	return &Server{
@@ -148,31 +150,32 @@ func (s *Server) Run(ctx context.Context) error {
 func (s *Server) serveAPI(ctx context.Context) error {
 	unregister := context.AfterFunc(ctx, s.streams.endAll)
 	defer unregister()
-	server := newHTTPServer(logRequests(s.options.Log, s.newHandler()), s.options.Log)
-	conns.Limit(ctx, server, maxReserved, spareConnections)
-	return serve(ctx, s.listener, server)
+	return serve(ctx, s.listener, s.limitedServer(ctx, s.newHandler(), maxReserved, spareConnections))
+}
+
+// limitedServer returns a server with the limits of conns.Limit. It logs its requests, and errors such as accept
+// failures.
+func (s *Server) limitedServer(ctx context.Context, handler http.Handler, reserved, spare int) *http.Server {
+	server := newHTTPServer(logRequests(s.options.Log, handler))
+	server.ErrorLog = slog.NewLogLogger(s.options.Log.Handler(), slog.LevelWarn)
+	conns.Limit(ctx, server, reserved, spare)
+	return server
 }
 
 // Serve serves handler on listener with this package's timeouts until ctx is canceled, and then returns nil.
 // It always closes the listener and all connections before returning.
 func Serve(ctx context.Context, listener net.Listener, handler http.Handler) error {
-	return serve(ctx, listener, newHTTPServer(handler, nil))
+	return serve(ctx, listener, newHTTPServer(handler))
 }
 
-// newHTTPServer returns a server that writes its errors, such as accept failures, to log. If log is nil, it
-// uses the standard logger.
-func newHTTPServer(handler http.Handler, log *slog.Logger) *http.Server {
-	server := &http.Server{
+func newHTTPServer(handler http.Handler) *http.Server {
+	return &http.Server{
 		Handler:        handler,
 		ReadTimeout:    readTimeout,
 		WriteTimeout:   writeTimeout,
 		IdleTimeout:    idleTimeout,
 		MaxHeaderBytes: maxHeader,
 	}
-	if log != nil {
-		server.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelWarn)
-	}
-	return server
 }
 
 func serve(ctx context.Context, listener net.Listener, server *http.Server) error {
@@ -199,17 +202,6 @@ func serve(ctx context.Context, listener net.Listener, server *http.Server) erro
 // are accepted, but each is closed after one response.
 const maxScrapers = 64
 
-// listenForMetrics binds addr. It returns a nil listener if addr is empty.
-func listenForMetrics(ctx context.Context, addr string) (listener net.Listener, err error) {
-	if addr != "" {
-		listener, err = new(net.ListenConfig).Listen(ctx, "tcp", addr)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("listen on GP_METRICSADDR: %w", err)
-	}
-	return listener, nil
-}
-
 // MetricsAddr returns the HOST:PORT of the metrics-only listener, or "" if there is none.
 func (s *Server) MetricsAddr() string {
 	if s.metricsListener == nil {
@@ -225,9 +217,7 @@ func (s *Server) serveMetrics(ctx context.Context) error {
 		sendProblem(w, problemf(http.StatusNotFound, "this address (GP_METRICSADDR) serves only /metrics; "+
 			"use the node's GP_APIADDR, or run the command on the node's host without --url"))
 	})
-	server := newHTTPServer(logRequests(s.options.Log, mux), s.options.Log)
-	conns.Limit(ctx, server, maxScrapers, maxScrapers)
-	return serve(ctx, s.metricsListener, server)
+	return serve(ctx, s.metricsListener, s.limitedServer(ctx, mux, maxScrapers, maxScrapers))
 }
 
 // logRequests wraps next to log each completed request at debug level.
@@ -262,15 +252,7 @@ func (w *statusWriter) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
-// Flush implements http.Flusher, which the gzip middleware uses to send partial responses.
-func (w *statusWriter) Flush() { _ = w.FlushError() }
-
-// FlushError lets a stream detect that its client has disconnected.
-func (w *statusWriter) FlushError() error {
-	return http.NewResponseController(w.ResponseWriter).Flush()
-}
-
-// Unwrap lets http.ResponseController set deadlines.
+// Unwrap lets http.ResponseController flush and set deadlines.
 func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // allowOrigins adds CORS headers for the given origins (Fetch standard, section 3.2). "*" allows any origin.
