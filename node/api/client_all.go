@@ -8,6 +8,11 @@ import (
 
 // GetFromAll requests a path from all nodes at once, and returns the response of each one that succeeds.
 func GetFromAll[T any](ctx context.Context, nodes []*Client, path string) []*T {
+	return slices.DeleteFunc(getFromEach[T](ctx, nodes, path), func(response *T) bool { return response == nil })
+}
+
+// getFromEach is GetFromAll with one element for each node, which is nil if its request failed.
+func getFromEach[T any](ctx context.Context, nodes []*Client, path string) []*T {
 	responses := make([]*T, len(nodes))
 	var requests sync.WaitGroup
 	for i, node := range nodes {
@@ -18,5 +23,5 @@ func GetFromAll[T any](ctx context.Context, nodes []*Client, path string) []*T {
 		})
 	}
 	requests.Wait()
-	return slices.DeleteFunc(responses, func(response *T) bool { return response == nil })
+	return responses
 }

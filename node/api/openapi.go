@@ -181,34 +181,19 @@ type FieldDoc struct {
 func Manual() []RouteDoc {
 	var docs []RouteDoc
 	for _, r := range new(Server).routes() {
-		var params []FieldDoc
-		for _, name := range r.params {
-			params = append(params, FieldDoc{Name: name, About: parameters[name].description})
+		doc := RouteDoc{Path: r.path, Summary: r.summary, Media: r.endpoint.media}
+		if !strings.Contains(r.path, "{") {
+			doc.Example = strings.TrimPrefix(r.path, "/") + r.example
 		}
-		docs = append(docs, RouteDoc{
-			Path:       r.path,
-			Summary:    r.summary,
-			Example:    r.exampleRequest(),
-			Media:      r.endpoint.media,
-			Parameters: params,
-			Fields:     responseFields(r.endpoint.response),
-		})
+		for _, name := range r.params {
+			doc.Parameters = append(doc.Parameters, FieldDoc{Name: name, About: parameters[name].description})
+		}
+		if r.endpoint.response != nil {
+			doc.Fields = describeFields("", schemaOf(r.endpoint.response))
+		}
+		docs = append(docs, doc)
 	}
 	return docs
-}
-
-func (r *route) exampleRequest() string {
-	if strings.Contains(r.path, "{") {
-		return ""
-	}
-	return strings.TrimPrefix(r.path, "/") + r.example
-}
-
-func responseFields(response reflect.Type) []FieldDoc {
-	if response == nil {
-		return nil
-	}
-	return describeFields("", schemaOf(response))
 }
 
 // describeFields flattens a schema into a list of its leaf fields.

@@ -2,52 +2,20 @@ package api
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// RosterSummary is the response from /v1/roster. It has hashes instead of addresses, so that a reader can tell that
-// its roster differs, but can't be tempted to take one from the server that it is verifying.
-type RosterSummary struct {
-	Periods []RosterPeriod `json:"periods"` // the current one, then the scheduled ones; empty for an open network
-}
-
-// RosterPeriod identifies the members and quorum from a date on.
-type RosterPeriod struct {
-	From consensus.Time `json:"from,omitzero"`
-	Hash signing.Digest `json:"hash"` // of the quorum and the members
-}
-
-// SummarizeRoster hashes the current and scheduled periods of a roster.
-func SummarizeRoster(r *roster.Roster, now time.Time) RosterSummary {
-	summary := RosterSummary{Periods: []RosterPeriod{}}
-	for _, period := range r.PeriodsFrom(now) {
-		data := []byte{byte(period.Quorum)}
-		for _, member := range period.Members {
-			data = append(data, member[:]...)
-		}
-		if !period.Open {
-			summary.Periods = append(summary.Periods, RosterPeriod{consensus.Time{Time: period.From}, sha256.Sum256(data)})
-		}
-	}
-	return summary
-}
-
-// RosterNode is the part of Client that a comparison needs.
-type RosterNode interface {
-	URL() string
-	Get(ctx context.Context, path string, query url.Values, result any) error
+// CheckRoster returns the "roster" check of a relay or mirror. It warns if any node has other members or another
+// quorum than own, now or after a scheduled change. A faulty node can therefore cause a warning, but not hide one.
+func CheckRoster(ctx context.Context, nodes []*Client, own roster.Source) health.Check {
+	return CompareRosters(ctx, nodes, own).Check
 }
 
 // RosterComparison is the result of comparing a roster with the nodes'. A node that reported no roster is in neither list.
@@ -58,7 +26,7 @@ type RosterComparison struct {
 }
 
 // CompareRosters requests every node's roster and compares it with own.
-func CompareRosters[N RosterNode](ctx context.Context, nodes []N, own roster.Source) RosterComparison {
+func CompareRosters(ctx context.Context, nodes []*Client, own roster.Source) RosterComparison {
 	c := RosterComparison{Roster: own.Current()}
 	if file, ok := own.(*roster.File); ok && file.Err() != nil {
 		c.Check = health.Check{
@@ -68,19 +36,17 @@ func CompareRosters[N RosterNode](ctx context.Context, nodes []N, own roster.Sou
 		}
 		return c
 	}
-	when, compared := make([]string, len(nodes)), make([]bool, len(nodes))
-	var requests sync.WaitGroup
-	for i, node := range nodes {
-		requests.Go(func() { when[i], compared[i] = rosterDiffers(ctx, node, c.Roster) })
-	}
-	requests.Wait()
 	var differences []string
-	for i, node := range nodes {
-		if when[i] != "" {
-			c.Different = append(c.Different, node.URL())
-			differences = append(differences, fmt.Sprintf("%s has a different roster %s", node.URL(), when[i]))
-		} else if compared[i] {
-			c.Same = append(c.Same, node.URL())
+	for i, theirs := range getFromEach[RosterSummary](ctx, nodes, "/v1/roster") {
+		if theirs == nil || len(theirs.Periods) == 0 {
+			continue
+		}
+		url := nodes[i].URL()
+		if when := theirs.differs(c.Roster); when != "" {
+			c.Different = append(c.Different, url)
+			differences = append(differences, fmt.Sprintf("%s has a different roster %s", url, when))
+		} else {
+			c.Same = append(c.Same, url)
 		}
 	}
 	c.Check = rosterCheck(len(c.Same), differences)
@@ -102,15 +68,7 @@ func rosterCheck(matches int, differences []string) health.Check {
 	}
 }
 
-// rosterDiffers says when the node's roster starts to differ from own, or returns "" if no difference is known.
-func rosterDiffers(ctx context.Context, node RosterNode, own *roster.Roster) (when string, compared bool) {
-	var theirs RosterSummary
-	if err := node.Get(ctx, "/v1/roster", nil, &theirs); err != nil || len(theirs.Periods) == 0 {
-		return "", false
-	}
-	return theirs.differs(own), true
-}
-
+// differs says when the summarized roster starts to differ from own, or returns "" if it doesn't.
 func (s RosterSummary) differs(own *roster.Roster) string {
 	start := slices.MaxFunc([]time.Time{time.Now(), s.Periods[0].From.Time}, time.Time.Compare) // clocks differ
 	a, b := SummarizeRoster(own, start).Periods, s.Periods
