@@ -90,8 +90,7 @@ type Network struct {
 
 	// running is read-locked during each Validator, Handler and Publish call. Close locks it permanently.
 	running   sync.RWMutex
-	closeOnce sync.Once // guards closeErr
-	closeErr  error
+	leaveOnce func() error
 }
 
 // New joins the host to a network and starts serving its DHT, topics and requests. No peers are dialed until
@@ -109,7 +108,7 @@ func New(h *Host, cfg Config) (*Network, error) {
 		dhtProtocol:    prefix + dhtSuffix,
 		gossipProtocol: prefix + gossipSuffix,
 		locateProtocol: string(prefix) + locateSuffix,
-		services:       byProtocol(cfg.Serve),
+		services:       map[string]ServeConfig{},
 		cancel:         cancel,
 		limiter:        newLimiter(cfg.Topics),
 		stats:          newStats(cfg.Topics),
@@ -117,7 +116,10 @@ func New(h *Host, cfg Config) (*Network, error) {
 		serving:        make(chan struct{}, maxServing),
 		changed:        make(chan struct{}, 1),
 	}
-	n.services[n.locateProtocol] = n.locateService()
+	n.leaveOnce = sync.OnceValue(n.leave)
+	for _, service := range slices.Concat(cfg.Serve, []ServeConfig{n.locateService()}) {
+		n.services[service.Protocol] = service
+	}
 
 	// The DHT and gossipsub call back into n, so they can only start once it exists.
 	var dhtErr, topicsErr error
@@ -171,10 +173,7 @@ func (n *Network) Known() []peer.AddrInfo { return n.host.peers.known() }
 // Close leaves the topics and the DHT, but does not close the host. Stop Network.Run first. Because gossipsub
 // sends in the background, Close waits until half a second after the last Publish. Once it returns, no
 // Validator or Handler is running or will be called again. Subsequent calls return the first call's result.
-func (n *Network) Close() error {
-	n.closeOnce.Do(func() { n.closeErr = n.leave() })
-	return n.closeErr
-}
+func (n *Network) Close() error { return n.leaveOnce() }
 
 func (n *Network) leave() error {
 	sincePublish := time.Since(time.Unix(0, n.lastPublish.Load()))

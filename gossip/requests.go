@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -45,14 +46,6 @@ type ServeConfig struct {
 // Handler serves a peer's request. It is called concurrently, but for only one request per peer at a time. If
 // it returns an error, the peer gets no response. Network.Close cancels ctx and waits for running handlers.
 type Handler func(ctx context.Context, from peer.ID, request []byte) (response []byte, err error)
-
-func byProtocol(configs []ServeConfig) map[string]ServeConfig {
-	services := make(map[string]ServeConfig, len(configs))
-	for _, cfg := range configs {
-		services[cfg.Protocol] = cfg
-	}
-	return services
-}
 
 // Request sends a request to a connected peer over one of the configured protocols and returns the response.
 // Send only one request per peer at a time: the peer rejects concurrent requests and eventually bans the
@@ -228,10 +221,9 @@ func (s *progressStream) Read(p []byte) (int, error) {
 
 func (s *progressStream) Write(p []byte) (int, error) {
 	written := 0
-	for written < len(p) {
-		end := min(len(p), written+minProgress)
+	for chunk := range slices.Chunk(p, minProgress) {
 		_ = s.SetWriteDeadline(time.Now().Add(progressTime))
-		n, err := s.Stream.Write(p[written:end])
+		n, err := s.Stream.Write(chunk)
 		written += n
 		if err != nil {
 			return written, err

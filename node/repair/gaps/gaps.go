@@ -13,7 +13,6 @@ import (
 	"log/slog"
 	"os"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -75,10 +74,8 @@ type Finder struct {
 	examined  consensus.Round // the stored round before the last period that the peers were queried about
 	saved     []Gap
 
-	upToDate atomic.Bool // the last search was complete
-
-	mu   sync.Mutex // guards gaps
-	gaps []Gap      // oldest first
+	upToDate atomic.Bool           // the last search was complete
+	gaps     atomic.Pointer[[]Gap] // oldest first; never modified in place
 }
 
 // New returns a Finder with the gaps of earlier runs.
@@ -87,32 +84,27 @@ func New(c Config) *Finder {
 	if data, err := os.ReadFile(c.Path); err != nil || json.Unmarshal(data, &f.saved) != nil {
 		f.saved = nil // the first search finds the recent gaps again
 	}
-	f.gaps = f.saved
+	f.setGaps(f.saved)
 	return f
 }
 
 // Gaps returns a copy of the known gaps, oldest first. It is safe for concurrent use, and does no I/O.
-func (f *Finder) Gaps() []Gap {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return slices.Clone(f.gaps)
-}
+func (f *Finder) Gaps() []Gap { return slices.Clone(*f.gaps.Load()) }
+
+func (f *Finder) setGaps(gaps []Gap) { f.gaps.Store(&gaps) }
 
 // MayLack returns a function that reports whether, as of this call, a price that is too old for catch-up may be missing
 // after one round and up to another. It is safe for concurrent use, and does no I/O.
 func (f *Finder) MayLack() func(after, until consensus.Round) bool {
-	upToDate, gaps, horizon := f.upToDate.Load(), f.Gaps(), f.Policy.WantFrom(f.Policy.RoundAt(f.Now()))
+	upToDate, gaps, horizon := f.upToDate.Load(), f.Gaps(), f.horizon()
 	return func(after, until consensus.Round) bool {
 		overlaps := func(gap Gap) bool { return gap.After < until && after < gap.Before }
 		return !upToDate && after < horizon || slices.ContainsFunc(gaps, overlaps)
 	}
 }
 
-func (f *Finder) setGaps(gaps []Gap) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.gaps = gaps
-}
+// horizon returns the oldest round that catch-up can request.
+func (f *Finder) horizon() consensus.Round { return f.Policy.WantFrom(f.Policy.RoundAt(f.Now())) }
 
 // Run updates the gaps until ctx is canceled.
 func (f *Finder) Run(ctx context.Context) {
@@ -167,7 +159,7 @@ func (f *Finder) logClosed(ctx context.Context, gap Gap) {
 // search examines the journal's pauses among the rounds that are too old for catch-up. If the node has missed
 // nothing, it queries neither the database nor the peers.
 func (f *Finder) search(ctx context.Context) error {
-	horizon := f.Policy.WantFrom(f.Policy.RoundAt(f.Now()))
+	horizon := f.horizon()
 	if f.searched > horizon+1 { // the clock was set back
 		f.searched, f.certified = 0, 0
 	}
