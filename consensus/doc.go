@@ -1,5 +1,8 @@
-// Package consensus verifies signed prices, offline and without trusting their source. Most applications should use
-// [github.com/gossip-price/gossip-price/node/client] instead, which also checks a price's network, pair and age.
+// Package consensus verifies signed prices, offline and without trusting their source, and has the protocol by which
+// nodes sign them. It may use the roster, signatures and the wire format, but no network, disk or clock.
+//
+// Most applications should use [github.com/gossip-price/gossip-price/node/client] instead, which also checks a
+// price's network, pair and age.
 //
 // A [Row] is one price with its signatures. It decodes from JSON: an element of "prices" in a node's /v1/prices,
 // the "proof" in /v1/prices/latest, or Postgres's row_to_json. A [Verifier] checks that a quorum of the round's

@@ -1,5 +1,5 @@
-// Package gossip transports opaque messages between the nodes of one network over libp2p. It is independent
-// of prices and signer addresses.
+// Package gossip transports opaque messages between the nodes of one network. It may use libp2p, but nothing that
+// knows about prices, signer addresses or the roster.
 //
 // This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].

@@ -1,4 +1,5 @@
-// Package client reads verified prices from a gossip-price node or mirror. Applications start here.
+// Package client reads verified prices from a gossip-price node or mirror, and is where applications start. It may
+// use consensus and the HTTP client for nodes, but no server, database or libp2p code, so it links few modules.
 //
 // A [Client] doesn't trust the node. It checks every price's network, pair and age, and that a quorum of the network's
 // members signed it. For that it needs the roster, the file that lists those members. Get the roster from the

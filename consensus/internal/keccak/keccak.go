@@ -1,5 +1,8 @@
-// Package keccak computes keccak256 over batches of short inputs. These hashes are the largest cost in a
-// round with 1,000 pairs, and a CPU with AVX2 computes four of them almost as quickly as one.
+// Package keccak computes keccak256 over batches of short inputs. It may use cryptography libraries, but no other
+// package of this module.
+//
+// These hashes are the largest cost in a round with 1,000 pairs, and a CPU with AVX2 computes four of them almost as
+// quickly as one.
 package keccak
 
 import (

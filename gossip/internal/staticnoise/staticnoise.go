@@ -1,5 +1,6 @@
 // Package staticnoise implements libp2p's Noise handshake with one static key for all connections, as the
-// specification allows: https://github.com/libp2p/specs/tree/master/noise.
+// specification (https://github.com/libp2p/specs/tree/master/noise) allows. It may use libp2p and a Noise library,
+// but no other package of this module.
 //
 // The identity key's only part in a handshake is to sign the static key. go-libp2p generates a static key per
 // connection, and signs it before it knows who is calling, so anyone could run up a KMS bill or exhaust its

@@ -1,4 +1,5 @@
-// Package devkeys knows the first ten Anvil and Hardhat accounts, whose private keys are public.
+// Package devkeys knows the first ten Anvil and Hardhat accounts, whose private keys are public. It may use package
+// signing for their addresses, but no network or disk.
 package devkeys
 
 import (

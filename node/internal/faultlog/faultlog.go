@@ -1,5 +1,5 @@
-// Package faultlog keeps recurring errors from flooding the log. Throttle decides which repetitions to log,
-// and Log applies a Throttle to failed HTTP requests.
+// Package faultlog keeps recurring errors from flooding the log: Throttle decides which repetitions to log, and Log
+// applies a Throttle to failed HTTP requests. It may use only the standard library.
 package faultlog
 
 import (

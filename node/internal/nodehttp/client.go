@@ -1,5 +1,8 @@
-// Package nodehttp is the one HTTP client for a node's API. api.Client and client.Client send every request through
-// it. A response is an error unless it has the status and the form that the caller expects.
+// Package nodehttp is the one HTTP client for a node's API, including its stream of events. It may use the network,
+// but nothing that knows about prices, and no module that package client doesn't already link.
+//
+// api.Client and client.Client send every request through it. A response is an error unless it has the status and the
+// form that the caller expects.
 package nodehttp
 
 import (

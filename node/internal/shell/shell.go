@@ -1,4 +1,5 @@
-// Package shell quotes text for a POSIX shell, in env files and in commands that users copy and paste.
+// Package shell quotes text for a POSIX shell, in env files and in commands that users copy and paste. It may use
+// only the standard library, and runs no command.
 package shell
 
 import (

@@ -1,5 +1,6 @@
-// Package catchup fetches the certificates that a node missed from its peers, and serves their requests in turn. See
-// rules 7.1 to 7.6 in docs/internals/protocol.md.
+// Package catchup fetches the certificates that a node missed from its peers, and serves their requests in turn
+// (rules 7.1 to 7.6 in docs/internals/protocol.md). It may use gossip, consensus, the journal and package finality,
+// but not the database.
 //
 // Gossip delivers a message only once, so a node that was stopped or cut off is missing certificates, and can't tell
 // which. It finds out in a catch-up: it tells one peer what it has for some rounds, and the peer responds with the rest. A

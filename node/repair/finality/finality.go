@@ -1,5 +1,5 @@
-// Package finality decides whether a node has every certificate that a range of rounds will ever have. See rules 7.6 and
-// 7.7 in docs/internals/protocol.md.
+// Package finality decides whether a node has every certificate that a range of rounds will ever have (rules 7.6 and
+// 7.7 in docs/internals/protocol.md). It may use consensus, the store's rules and a file of its own, but no network.
 //
 // A client that settles a trade at 12:45 needs the last price up to that time, and needs to know that the answer won't
 // change. Suppose that the node's last price is from 12:00. Perhaps nothing was signed since. But a certificate for 12:20

@@ -1,4 +1,5 @@
-// Package gaps finds the periods whose prices are missing from a node's database, and too old for catch-up.
+// Package gaps finds the periods whose prices are missing from a node's database, and too old for catch-up. It may
+// use the settings and a file of its own, and read the journal and the database, but it stores no price.
 //
 // A period without rows proves nothing, because the network may have been halted or down. But peers keep
 // certificates for longer than catch-up reaches back. So a period is a gap if the journal and the database have

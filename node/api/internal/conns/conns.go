@@ -1,4 +1,5 @@
-// Package conns limits an HTTP server's connections without locking out new clients.
+// Package conns limits an HTTP server's connections without locking out new clients. It may use net/http, but nothing
+// that knows about the API's routes.
 //
 // A server that stops accepting connections at its limit fails its health probes and gets restarted. To
 // prevent that, a potentially long request must Reserve its connection, and some capacity can never be
