@@ -32,6 +32,12 @@ type lineReader struct {
 	number int
 
 	source *bufio.Reader
+	limit  *io.LimitedReader // between source and the input
+}
+
+func newLineReader(text io.Reader) *lineReader {
+	limit := &io.LimitedReader{R: text}
+	return &lineReader{source: bufio.NewReader(limit), limit: limit}
 }
 
 // skipToContent advances to the next non-empty line, or returns io.EOF.
@@ -46,32 +52,20 @@ func (r *lineReader) skipToContent() error {
 // next advances by one line, or returns io.EOF.
 func (r *lineReader) next() error {
 	r.number++
-	line, err := r.readLine()
+	r.limit.N = maxText
+	line, err := r.source.ReadString('\n') // a bufio.Scanner would rescan a long line after every read
+	switch {
+	case r.limit.N == 0:
+		return fmt.Errorf("line %d: line exceeds 64 MiB; export one row per line", r.number)
+	case errors.Is(err, io.EOF) && line == "":
+		return io.EOF
+	case err != nil && !errors.Is(err, io.EOF):
+		return fmt.Errorf("read line %d: %w", r.number, err)
+	}
 	r.text = strings.TrimRight(line, "\n\x1a") // DOS ends a file with Ctrl-Z
 	trimmed := input.Trim(r.text)
 	if trimmed == "" || (len(trimmed) <= maxFrame && framePattern.MatchString(trimmed)) {
 		r.text = ""
 	}
-	return err
-}
-
-// readLine reads a line in linear time. A bufio.Scanner would rescan a long line after every read.
-func (r *lineReader) readLine() (string, error) {
-	var parts []string
-	size := 0
-	for {
-		part, err := r.source.ReadSlice('\n')
-		parts = append(parts, string(part))
-		size += len(part)
-		switch {
-		case size > maxText:
-			return "", fmt.Errorf("line %d: line exceeds 64 MiB; export one row per line", r.number)
-		case err == nil, errors.Is(err, io.EOF) && size > 0:
-			return strings.Join(parts, ""), nil
-		case errors.Is(err, io.EOF):
-			return "", io.EOF
-		case !errors.Is(err, bufio.ErrBufferFull):
-			return "", fmt.Errorf("read line %d: %w", r.number, err)
-		}
-	}
+	return nil
 }

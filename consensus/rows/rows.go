@@ -1,4 +1,5 @@
-// Package rows parses price rows exported by other programs, as JSON or as a table.
+// Package rows parses price rows exported by other programs, as JSON or as a table. It may use consensus, but no
+// network or disk.
 //
 // One rule keeps this safe: input is accepted only if ordinary tools would see the same values in it. An
 // ambiguous value is therefore rejected even if one interpretation is validly signed, and no line that
@@ -53,6 +54,9 @@ func Check(in io.Reader, check func(*consensus.Row) error, handle func([]*Entry)
 	p := &parser{check: check, signData: newSignDataCache()}
 	p.objects.handle, p.entries.handle = p.addObjects, handle
 	err := p.read(bufio.NewReaderSize(flushingReader{in, p.flush}, maxBatch))
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
 	return cmp.Or(p.flush(), err) // an error from handle takes priority, because it interrupts the reading
 }
 
@@ -65,23 +69,20 @@ type parser struct {
 	entries  batch[*Entry]
 }
 
+// read queues all rows. It may return io.EOF at the end of the input.
 func (p *parser) read(in io.Reader) error {
 	text, err := global.Text(in)
 	if err != nil {
 		return fmt.Errorf("read input: %w", err)
 	}
-	lines := &lineReader{source: text}
-	err = lines.skipToContent()
-	switch {
-	case errors.Is(err, io.EOF):
-		return nil
-	case err != nil:
+	lines := newLineReader(text)
+	if err := lines.skipToContent(); err != nil {
 		return err
-	case startsJSON(lines.text):
-		return readJSON(lines, p)
-	default:
-		return readTable(lines, p)
 	}
+	if startsJSON(lines.text) {
+		return readJSON(lines, p)
+	}
+	return readTable(lines, p)
 }
 
 // add queues the entry that split returns, which has either a record or a Fault. size is roughly the length of its text.
