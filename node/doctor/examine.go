@@ -193,6 +193,10 @@ func (e *examination) checkKey(context.Context) []health.Check {
 	}
 	path := cmp.Or(e.cfg.RemoteKey, e.cfg.KeyPath())
 	if e.cfg.KeyFile == "" && e.cfg.KeyPasswordFile == "" && errors.Is(e.keyErr, fs.ErrNotExist) {
+		if files, _ := fs.Glob(os.DirFS(e.cfg.DataDir), "*.db"); len(files) > 0 { // as in nodekey.Load
+			return withAdvice(failed("key", fmt.Errorf("%s has data from an earlier run, but no key", e.cfg.DataDir)),
+				"", "Set GP_PRIVATEKEY, GP_KEYFILE or GP_REMOTEKEY as before, or use a new GP_DATADIR.")
+		}
 		if len(e.cfg.Signers) > 0 {
 			const notMember = "no key yet: the node will generate %s, but the new address is not in GP_SIGNERS"
 			return withAdvice(warned("key", notMember, path),

@@ -236,6 +236,15 @@ func faults() map[string]fault {
 		"key not generated yet": {"key", warning, "not in GP_SIGNERS", func(_ *testing.T, cfg *config.Config) {
 			cfg.PrivateKey = signing.Key{}
 		}},
+		"key lost after an earlier run": {"key", failing, "earlier run, but no key", func(t *testing.T, cfg *config.Config) {
+			t.Helper()
+			cfg.PrivateKey = signing.Key{}
+			journal, err := store.OpenJournal(t.Context(), cfg.JournalPath(), cfg.Network, slog.New(slog.DiscardHandler))
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = journal.Close()
+		}},
 		"data directory is a file": {"data_folder", failing, "not a directory", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
 			cfg.DataDir = filepath.Join(t.TempDir(), "file")
