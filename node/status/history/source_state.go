@@ -25,6 +25,38 @@ import (
 //
 // Delisted pairs, frozen prices (frozen.go) and pairs that no other source confirms are reported separately.
 
+// SourceState is a price source's health as of the last round.
+type SourceState struct {
+	Source   string
+	Distance int64  // largest deviation of any pair from the other sources' median, in ppm
+	Rounds   int    // consecutive rounds with the longest-running problem; 0 if there is none but a delisting
+	Problem  string // description of that problem, followed by the source's other persistent ones
+	Missing  bool   // that problem is a missing price, not an outlier
+	Frozen   string // describes the prices unchanged for at least an hour and six rounds; empty if none
+	NotAsked int    // pairs skipped because of the source's rate limit
+	// Unconfirmed lists the pairs that have several sources but persistently get a price only from this one.
+	// It is empty if there are none.
+	Unconfirmed string
+	Delisted    Delisted
+}
+
+// Delisted describes the pairs that a source used to price, and no longer lists.
+type Delisted struct {
+	Pairs  []price.Pair
+	Rounds int // the longest time without a good price for one of them
+}
+
+// Sources returns the current health of each price source, in order of first use.
+func (h *History) Sources() []SourceState {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var states []SourceState
+	for _, tracker := range h.sources.trackers {
+		states = append(states, tracker.SourceState)
+	}
+	return states
+}
+
 // sourceTrackers tracks the health of all price sources across rounds.
 type sourceTrackers struct {
 	round    consensus.Round  // round of the last fetch

@@ -94,27 +94,6 @@ func (p PairSources) isSplit() bool {
 	return !slices.ContainsFunc(p.Answers, func(a SourceAnswer) bool { return a.Price != nil && !a.Far })
 }
 
-// SourceState is a price source's health as of the last round.
-type SourceState struct {
-	Source   string
-	Distance int64  // largest deviation of any pair from the other sources' median, in ppm
-	Rounds   int    // consecutive rounds with the longest-running problem; 0 if there is none but a delisting
-	Problem  string // description of that problem, followed by the source's other persistent ones
-	Missing  bool   // that problem is a missing price, not an outlier
-	Frozen   string // describes the prices unchanged for at least an hour and six rounds; empty if none
-	NotAsked int    // pairs skipped because of the source's rate limit
-	// Unconfirmed lists the pairs that have several sources but persistently get a price only from this one.
-	// It is empty if there are none.
-	Unconfirmed string
-	Delisted    Delisted
-}
-
-// Delisted describes the pairs that a source used to price, and no longer lists.
-type Delisted struct {
-	Pairs  []price.Pair
-	Rounds int // the longest time without a good price for one of them
-}
-
 // Fetched records the sources' responses in an attempt. quotes may cover only some pairs; the state of the
 // others is kept.
 func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
@@ -132,17 +111,6 @@ func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
 	if wanted.Round != h.sources.round && len(quotes) > 0 {
 		h.sources.recordRound(&h.policy, wanted.Round, quotes)
 	}
-}
-
-// Sources returns the current health of each price source, in order of first use.
-func (h *History) Sources() []SourceState {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	var states []SourceState
-	for _, tracker := range h.sources.trackers {
-		states = append(states, tracker.SourceState)
-	}
-	return states
 }
 
 // describeSources returns the sources' last responses for each pair in a round and for the legs that convert
@@ -251,88 +219,4 @@ func (m *medians) distance(own price.Price) int64 {
 		return m.upper.Parts(own, m.upper)
 	}
 	return m.lower.Parts(m.lower, own)
-}
-
-// fetched is a compact copy of an attempt's quotes. It uses half the memory and has few pointers for the
-// garbage collector to scan.
-type fetched struct {
-	pairs   []fetchedPair
-	results []sourceResult // one per pair and source, grouped by pair
-	// These are parallel to results, or nil if no result has one.
-	errs        []error
-	conversions []*price.Conversion
-}
-
-type fetchedPair struct {
-	pair     price.Pair
-	sources  []string // names; shared with the previous pair if they are the same
-	price    price.Price
-	err      error
-	first    int32 // index of the first result
-	recorded bool
-}
-
-type sourceResult struct {
-	price price.Price
-	took  time.Duration
-}
-
-func newFetched(quotes []price.Quote) fetched {
-	results := 0
-	for i := range quotes {
-		results += len(quotes[i].Sources)
-	}
-	if results == 0 {
-		return fetched{}
-	}
-	f := fetched{pairs: make([]fetchedPair, 0, len(quotes)), results: make([]sourceResult, 0, results)}
-	var names []string
-	for i := range quotes {
-		q := &quotes[i]
-		if !slices.EqualFunc(names, q.Sources, func(name string, s price.SourcePrice) bool { return name == s.Source }) {
-			names = nil
-			for _, s := range q.Sources {
-				names = append(names, s.Source)
-			}
-		}
-		f.pairs = append(f.pairs, fetchedPair{q.Pair, names, q.Price, q.Err, int32(len(f.results)), q.Recorded})
-		for k := range q.Sources {
-			f.add(&q.Sources[k])
-		}
-	}
-	return f
-}
-
-func (f *fetched) add(s *price.SourcePrice) {
-	if s.Err != nil {
-		if f.errs == nil {
-			f.errs = make([]error, cap(f.results))
-		}
-		f.errs[len(f.results)] = s.Err
-	}
-	if s.Conversion != nil {
-		if f.conversions == nil {
-			f.conversions = make([]*price.Conversion, cap(f.results))
-		}
-		f.conversions[len(f.results)] = s.Conversion
-	}
-	f.results = append(f.results, sourceResult{price: s.Price, took: s.Took})
-}
-
-// quote reconstructs the quote for pair i from the retained fields.
-func (f *fetched) quote(i int) price.Quote {
-	p := &f.pairs[i]
-	q := price.Quote{Pair: p.pair, Price: p.price, Err: p.err, Recorded: p.recorded}
-	for k, name := range p.sources {
-		at := int(p.first) + k
-		s := price.SourcePrice{Source: name, Price: f.results[at].price, Took: f.results[at].took}
-		if f.errs != nil {
-			s.Err = f.errs[at]
-		}
-		if f.conversions != nil {
-			s.Conversion = f.conversions[at]
-		}
-		q.Sources = append(q.Sources, s)
-	}
-	return q
 }
