@@ -1,5 +1,5 @@
 // Package consensus verifies signed prices, offline and without trusting their source, and has the protocol by which
-// nodes sign them. It may use the roster, signatures and the wire format, but no network, disk or clock.
+// nodes sign them. It may use the roster, signatures and the wire format, but no network or disk.
 //
 // Most applications should use [github.com/gossip-price/gossip-price/node/client] instead, which also checks a
 // price's network, pair and age.
