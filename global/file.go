@@ -2,9 +2,24 @@ package global
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 )
+
+// ReadFile is like ReadText for the file at path. Its errors include the path.
+func ReadFile(path string, limit int) (string, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = file.Close() }()
+	text, err := ReadText(file, limit)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return text, nil
+}
 
 // ReplaceFile writes a file atomically, so that a reader finds either the old or the new content, even after a crash.
 // The new file belongs to the current user, and has the permissions perm (before the umask).

@@ -8,6 +8,7 @@ package global
 import (
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"time"
 )
@@ -47,6 +48,11 @@ var networkName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`)
 // journal would collide with the embedded database, prices.db.
 func ValidNetwork(name string) bool {
 	return name != "prices" && networkName.MatchString(name)
+}
+
+// Usagef is like fmt.Errorf, but the error also wraps ErrUsage.
+func Usagef(format string, args ...any) error {
+	return fmt.Errorf("%w: %w", ErrUsage, fmt.Errorf(format, args...))
 }
 
 // DHTPrefix returns the protocol prefix that separates a network's DHT from all others.

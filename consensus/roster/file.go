@@ -16,8 +16,8 @@ import (
 const (
 	// pollPeriod is how often Watch reads the file, and how long a read may take before it is reported.
 	pollPeriod = 5 * time.Second
-	// maxFileBytes is the maximum size of a roster file.
-	maxFileBytes = 1 << 20
+	// MaxFileBytes is the maximum size of a roster file.
+	MaxFileBytes = 1 << 20
 )
 
 // File is a roster file that is reloaded when it changes. It is safe for concurrent use.
@@ -158,24 +158,10 @@ func readFile(path string) readResult {
 	if !info.Mode().IsRegular() { // a pipe could be read only once
 		return readResult{err: fmt.Errorf("%s is not a regular file", path)}
 	}
-	if info.Size() > maxFileBytes {
+	if info.Size() > MaxFileBytes {
 		return readResult{err: fmt.Errorf("%s is larger than 1 MiB", path)}
 	}
-	text, err := readText(path)
+	// The text is UTF-8 with LF line endings, so the size and final newline checks work for every encoding.
+	text, err := global.ReadFile(path, MaxFileBytes)
 	return readResult{text: text, err: err}
-}
-
-// readText returns a file's content as UTF-8 with LF line endings, so that the size and final newline checks
-// work for every encoding.
-func readText(path string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = file.Close() }()
-	text, err := global.ReadText(file, maxFileBytes)
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", path, err)
-	}
-	return text, nil
 }

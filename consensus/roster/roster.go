@@ -1,5 +1,7 @@
-// Package roster tells an application whose signatures to accept. It reads a network's roster file, which defines the
-// members and the quorum of each round:
+// Package roster tells an application whose signatures to accept. It may use package signing and read the roster
+// file, but no network.
+//
+// A network's roster file defines the members and the quorum of each round:
 //
 //	quorum=3
 //	0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf until=2026-12-24T12:00:00Z  # node1
@@ -254,6 +256,17 @@ func (r *Roster) PeriodsFrom(start time.Time) []Period {
 	return periods[first:]
 }
 
+// LastPeriod returns the period that follows all scheduled changes.
+func (r *Roster) LastPeriod() Period {
+	periods := r.Periods()
+	return periods[len(periods)-1]
+}
+
+// ActiveFrom returns the members of the round that starts at the given time and of all later rounds, sorted.
+func (r *Roster) ActiveFrom(start time.Time) []signing.Address {
+	return r.PeriodsFrom(start)[0].PresentAndComing
+}
+
 func (r *Roster) computePeriods() []Period {
 	var periods []Period
 	var last Period
@@ -291,11 +304,10 @@ const maxMembers = 1024
 // Check returns an error if nodes can't use the roster from now on. Past periods need not be able to reach
 // their quorum. If the only problem is that a current or future period can't, the error wraps global.ErrQuorum.
 func (r *Roster) Check(now time.Time) error {
-	periods := r.PeriodsFrom(now)
-	if members := len(periods[0].PresentAndComing); members > maxMembers {
+	if members := len(r.ActiveFrom(now)); members > maxMembers {
 		return fmt.Errorf("%d current and future members, want at most %d", members, maxMembers)
 	}
-	for i, p := range periods {
+	for i, p := range r.PeriodsFrom(now) {
 		if len(p.Members) >= max(1, p.Quorum) {
 			continue
 		}

@@ -1,4 +1,5 @@
-// Package signing identifies a network's members, and holds a node's key.
+// Package signing identifies a network's members, and holds a node's key. It may use cryptography and read and write
+// key files, but no network and no other part of the protocol.
 //
 // An [Address] is a member's Ethereum address, and a [Digest] is a price's ID. [ParseAddress] and [ParseDigest] read
 // them from text. [LoadOrCreateKey] and [OpenKey] return the [Key] of an embedded node. To verify a price, use

@@ -14,7 +14,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/global"
 )
 
 // notice is how long before a change the roster is written. Running nodes reload it within 10 s.
@@ -53,8 +52,7 @@ func (v Volumes) updateRoster(log io.Writer, wanted term, now time.Time) error {
 	if err != nil {
 		return fmt.Errorf("read %s: %w", v.roster(), err)
 	}
-	periods := current.Periods()
-	last := periods[len(periods)-1]
+	last := current.LastPeriod()
 	members := slices.SortedFunc(maps.Keys(wanted.members), signing.Address.Compare)
 	if last.Equal(roster.Term{Members: members, Quorum: wanted.quorum}) {
 		return nil
@@ -112,23 +110,12 @@ func (l lines) followedBy(wanted term, join, end time.Time) lines {
 func (l lines) String() string {
 	var text strings.Builder
 	for _, q := range l.quorums {
-		fmt.Fprintf(&text, "quorum=%d%s\n", q.Count, date("from", q.From))
+		text.WriteString(q.Text())
 	}
 	for _, m := range l.members {
-		text.WriteString(m.Address.String() + date("from", m.From) + date("until", m.Until))
-		if m.Comment != "" {
-			text.WriteString(" # " + m.Comment)
-		}
-		text.WriteString("\n")
+		text.WriteString(m.Text())
 	}
 	return text.String()
-}
-
-func date(option string, t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return " " + option + "=" + global.RFC3339(t)
 }
 
 func later(a, b time.Time) time.Time {
