@@ -1,5 +1,7 @@
-// Package config provides the settings for an embedded node, which [github.com/gossip-price/gossip-price/node.Serve] runs.
+// Package config parses and validates the settings of a node or a relay. It may use the roster, the price sources'
+// names, the environment and the files that settings name, but no network.
 //
+// A [Config] has the settings for an embedded node, which [github.com/gossip-price/gossip-price/node.Serve] runs.
 // [Load] reads the GP_ environment variables and the files that they name. [Parse] takes the same names from a map,
 // and reads no file, not even a secret's:
 //

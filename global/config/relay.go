@@ -3,13 +3,10 @@ package config
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"math/big"
 	"os"
 	"path/filepath"
 	"time"
-
-	"github.com/kelseyhightower/envconfig"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -72,11 +69,8 @@ func (d Defaults) LoadRelay() (Config, Relay, error) {
 		return Config{}, Relay{}, err
 	}
 	var r rawRelay
-	if err := envconfig.Process(prefix, &r); err != nil {
-		return Config{}, Relay{}, fmt.Errorf("read environment: %w", err)
-	}
 	var p parser
-	p.readSecretFiles(&r)
+	p.readEnvironment(&r)
 	setDefaults(&r, d)
 	applyTags(&r)
 	relay := p.relay(&r, &c)
@@ -143,7 +137,7 @@ func parseAddress(text string) (signing.Address, error) {
 func RelayRPC() (string, error) {
 	var r rawRelay
 	nameVariables(&r)
-	_ = r.RelayRPC.Decode(os.Getenv(r.RelayRPC.name)) // never fails
+	r.RelayRPC.set(os.Getenv(r.RelayRPC.name))
 	var p parser
 	p.readSecretFile(&r.RelayRPC)
 	rpc := parseOne(&p, &r.RelayRPC, parseRPC)
