@@ -1,11 +1,15 @@
-// Package key turns a key in a KMS or HSM into a signing.Key and a libp2p identity. It limits how long
-// a signature may take, checks every signature, and keeps track of how the signer is doing.
+// Package key loads a node's key from its settings, a file, a KMS or an HSM, and derives its libp2p identity. It may
+// use the settings, package signing, gossip's identities and the remote signer, but no running node.
+//
+// For a remote key, it limits how long a signature may take, checks every signature, and keeps track of how the signer
+// is doing.
 package key
 
 import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -48,6 +52,9 @@ type State struct {
 	Waited   time.Duration // total time that callers have spent waiting
 }
 
+// IsRemote reports whether text is meant as a location such as awskms://ALIAS, even an invalid one.
+func IsRemote(text string) bool { return strings.Contains(text, "://") }
+
 // Open connects to the key at a location such as awskms://ALIAS, and tests it with one signature. Later
 // signatures fail after timeout.
 func Open(ctx context.Context, location string, timeout time.Duration) (key signing.Key, err error) {
@@ -68,7 +75,6 @@ func Open(ctx context.Context, location string, timeout time.Duration) (key sign
 }
 
 // NodeTimeout returns how long a node waits for a signature. It leaves time to retry in a short round.
-// The keygen and org join commands have a copy of the upper limit.
 func NodeTimeout(round time.Duration) time.Duration {
 	return min(2*time.Second, round/3).Round(time.Millisecond)
 }
@@ -76,14 +82,21 @@ func NodeTimeout(round time.Duration) time.Duration {
 // Examine is like Open with a Patient timeout, but fails if the key is too slow for a node with the given rounds.
 func Examine(ctx context.Context, location string, round time.Duration) (signing.Key, error) {
 	key, err := Open(ctx, location, Patient)
-	if err == nil {
-		_, err = key.Sign(TestDigest()) // the first signature isn't timed
+	if err != nil {
+		return key, err
 	}
-	if took, limit := StateOf(key).Latency, NodeTimeout(round); took > limit {
-		err = fmt.Errorf("%s (%s) takes %s per signature, but a node waits only %s; use a faster signer",
-			location, key.Address(), took.Round(time.Millisecond), limit)
+	return key, checkSpeed(key, round)
+}
+
+// checkSpeed times one signature of an open key. The signature that opened the key would be a poor measure, because it
+// also had to fetch credentials and connect.
+func checkSpeed(key signing.Key, round time.Duration) error {
+	_, err := key.Sign(TestDigest())
+	if state, limit := StateOf(key), NodeTimeout(round); state.Latency > limit {
+		return fmt.Errorf("%s (%s) takes %s per signature, but a node waits only %s; use a faster signer",
+			state.Location, key.Address(), state.Latency.Round(time.Millisecond), limit)
 	}
-	return key, err
+	return err
 }
 
 // New is like Open, but uses the given backend.

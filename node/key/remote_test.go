@@ -196,3 +196,33 @@ func TestRemoteKeyHasSamePeerIdentityAsLocalKey(t *testing.T) {
 		t.Errorf("got the raw key %x, want the stand-in", raw)
 	}
 }
+
+func TestKeyThatIsTooSlowForANodeIsRejected(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		local, err := signing.GenerateKey()
+		if err != nil {
+			t.Fatal(err)
+		}
+		check := func(delay time.Duration) error {
+			fast := deterministic(t, local)
+			slow := &fixed{fast.public, func(d signing.Digest) []byte {
+				<-time.After(delay)
+				return fast.sign(d)
+			}}
+			key, err := nodekey.New(t.Context(), "test://key", slow, nodekey.Patient)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return nodekey.CheckSpeed(key, 10*time.Minute)
+		}
+		if err := check(2 * time.Second); err != nil {
+			t.Errorf("a signature in 2s: got %v, want no error", err)
+		}
+		err = check(2100 * time.Millisecond)
+		const want = "takes 2.1s per signature, but a node waits only 2s"
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("a signature in 2.1s: got %v, want an error with %q", err, want)
+		}
+	})
+}

@@ -15,7 +15,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/org/internal/envfile"
+	"github.com/gossip-price/gossip-price/node/org/internal/textfile"
 )
 
 // Files in an organization's directory.
@@ -39,7 +40,7 @@ type orgDir struct {
 	network  string
 	interval time.Duration
 	quorum   int // GP_MINIMUMSIGNERCOUNT; 0 if it is unset
-	roster   rosterText
+	roster   RosterText
 }
 
 // readFullDir reads all the files that a change needs.
@@ -57,30 +58,16 @@ func readDir(dir string, now time.Time, others ...string) (*orgDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	settings := parseEnv(files[networkFile])
-	defaults := config.Default()
-	intervalText := cmp.Or(settings["GP_FETCHPRICEINTERVAL"], defaults.FetchPriceInterval.String())
-	interval, err := input.Duration(intervalText)
-	if err != nil || interval < time.Second || interval%time.Second != 0 {
-		return nil, fmt.Errorf("%s: GP_FETCHPRICEINTERVAL=%q: expected whole seconds, such as 10m",
-			networkFile, intervalText)
-	}
-	quorum := 0 // not stated
-	if text := settings["GP_MINIMUMSIGNERCOUNT"]; text != "" {
-		if quorum, err = input.Int(text, 1, consensus.MaxSigners); err != nil {
-			return nil, fmt.Errorf("%s: GP_MINIMUMSIGNERCOUNT=%q: %w", networkFile, text, err)
-		}
-	}
-	parsed, err := parseRoster(files[rosterFile], quorum)
+	d := &orgDir{files: files}
+	cfg, err := d.parseSettings("GP_FETCHPRICEINTERVAL", "GP_MINIMUMSIGNERCOUNT")
 	if err != nil {
 		return nil, err
 	}
-	d := &orgDir{
-		files:    files,
-		network:  cmp.Or(settings["GP_NETWORK"], defaults.Network),
-		interval: interval,
-		quorum:   quorum,
-		roster:   parsed,
+	d.network = cmp.Or(d.setting(networkFile, "GP_NETWORK"), cfg.Network)
+	d.interval = cfg.FetchPriceInterval
+	d.quorum = cfg.StatedQuorum()
+	if d.roster, err = ParseRoster(files[rosterFile], d.quorum); err != nil {
+		return nil, err
 	}
 	return d, errors.Join(d.checkList(now), d.checkMountedRoster(dir))
 }
@@ -89,14 +76,14 @@ func readFiles(dir string, others []string) (map[string]string, error) {
 	required := []string{rosterFile, networkFile}
 	files := map[string]string{}
 	for _, name := range slices.Concat(required, others) {
-		text, err := readText(filepath.Join(dir, name))
+		text, err := textfile.Read(filepath.Join(dir, name))
 		switch {
 		case err == nil:
 			files[name] = text
 		case errors.Is(err, global.ErrMalformed) && !slices.Contains(required, name):
 			files[name] = "" // not text, such as an encrypted key or macOS's ._node1.env
 		case !errors.Is(err, fs.ErrNotExist):
-			return nil, fmt.Errorf("read %s: %w", name, err)
+			return nil, err // it includes the path
 		case slices.Contains(required, name):
 			return nil, notOrgDirError(dir, err)
 		}
@@ -108,23 +95,10 @@ func notOrgDirError(dir string, cause error) error {
 	return fmt.Errorf("%s is not a directory created by 'org new': %w", dir, cause)
 }
 
-// maxFileBytes limits the size of each file. Nodes apply the same limit to the roster.
-const maxFileBytes = 1 << 20
-
-// readText returns a file's contents as UTF-8 with LF line endings, which the edits rely on.
-func readText(path string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = file.Close() }()
-	return global.ReadText(file, maxFileBytes)
-}
-
 // checkList rejects a GP_SIGNERS list in network.env that differs from the roster. A change replaces the list
 // with the roster, which would otherwise add or remove members silently.
 func (d *orgDir) checkList(now time.Time) error {
-	list, isSet := parseEnv(d.files[networkFile])["GP_SIGNERS"] // independent parties set it locally
+	list, isSet := envfile.Parse(d.files[networkFile])["GP_SIGNERS"] // independent parties set it locally
 	if !isSet || !roster.IsList(list) {
 		return nil
 	}
@@ -161,7 +135,27 @@ func (d *orgDir) checkMountedRoster(dir string) error {
 }
 
 // setting returns a variable from an env file, or "" if the file or variable is missing.
-func (d *orgDir) setting(file, name string) string { return parseEnv(d.files[file])[name] }
+func (d *orgDir) setting(file, name string) string { return envfile.Parse(d.files[file])[name] }
+
+// parseSettings parses some variables of network.env as a node does. The others keep their defaults, so that a mistake
+// in one of them doesn't block an urgent change.
+func (d *orgDir) parseSettings(names ...string) (config.Config, error) {
+	cfg, err := config.Parse(pick(d.files[networkFile], names))
+	if err != nil {
+		return cfg, fmt.Errorf("%s: %w", networkFile, err)
+	}
+	return cfg, nil
+}
+
+// pick returns the named variables of an env file. A missing one is empty.
+func pick(text string, names []string) map[string]string {
+	all := envfile.Parse(text)
+	picked := map[string]string{}
+	for _, name := range names {
+		picked[name] = all[name]
+	}
+	return picked
+}
 
 // addressOf returns the address of the key in a node's env file.
 func (d *orgDir) addressOf(node string) (address signing.Address, found bool) {
@@ -211,11 +205,8 @@ func ReadSettings(dir string) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read organization: %w", err)
 	}
-	settings := map[string]string{"GP_SIGNERS": filepath.Join(dir, rosterFile)}
-	all := parseEnv(files[networkFile])
-	for _, name := range append(config.Tagged("public"), "GP_MINIMUMSIGNERCOUNT") {
-		settings[name] = all[name]
-	}
+	settings := pick(files[networkFile], append(config.Tagged("public"), "GP_MINIMUMSIGNERCOUNT"))
+	settings["GP_SIGNERS"] = filepath.Join(dir, rosterFile)
 	return settings, nil
 }
 
@@ -223,10 +214,6 @@ func (d *orgDir) heartbeat() (time.Duration, error) {
 	if d.setting(networkFile, "GP_DEVIATIONTHRESHOLD") == "" {
 		return 0, nil
 	}
-	text := cmp.Or(d.setting(networkFile, "GP_HEARTBEAT"), config.Default().Heartbeat.String())
-	heartbeat, err := input.Duration(text)
-	if err != nil {
-		return 0, fmt.Errorf("%s: GP_HEARTBEAT=%q: %w", networkFile, text, err)
-	}
-	return heartbeat, nil
+	cfg, err := d.parseSettings("GP_HEARTBEAT")
+	return cfg.Heartbeat, err
 }

@@ -11,7 +11,9 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/org/internal/envfile"
 )
 
 // newMember is a member added by a change.
@@ -30,12 +32,12 @@ func (d *orgDir) prepareNewMembers(requests []string, date time.Time) ([]newMemb
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(d.roster.activeFrom(date), n.address) {
-			return nil, usagef("%s is already a member, or is scheduled to become one", n.address)
+		if slices.Contains(d.roster.ActiveFrom(date), n.address) {
+			return nil, global.Usagef("%s is already a member, or is scheduled to become one", n.address)
 		}
 		repeats := func(other newMember) bool { return other.name == n.name || other.address == n.address }
 		if slices.ContainsFunc(newMembers, repeats) {
-			return nil, usagef("%s is added twice (same name or address)", n.name)
+			return nil, global.Usagef("%s is added twice (same name or address)", n.name)
 		}
 		newMembers = append(newMembers, n)
 	}
@@ -45,19 +47,19 @@ func (d *orgDir) prepareNewMembers(requests []string, date time.Time) ([]newMemb
 func (d *orgDir) prepareNewMember(request string) (newMember, error) {
 	name, addressText, keepsOwnKey := strings.Cut(request, "=")
 	name = input.Trim(name)
-	if err := checkName(name); err != nil {
+	if err := checkNodeName(name); err != nil {
 		return newMember{}, err
 	}
 	if keepsOwnKey {
 		addressText, _, _ = strings.Cut(addressText, "@") // a member line's host isn't needed here
 		address, err := signing.ParseAddress(input.Trim(addressText))
 		if err != nil {
-			return newMember{}, usagef("%s: %.80q: %s", name, roster.HideKeys(addressText), roster.WantAddress)
+			return newMember{}, global.Usagef("%s: %.80q: %s", name, roster.HideKeys(addressText), roster.WantAddress)
 		}
 		return newMember{name: name, address: address}, nil
 	}
 	if len(d.roster.linesOf(name)) > 0 {
-		return newMember{}, usagef("%s already has a member named %s; a new key needs a new name, such as %[2]sb",
+		return newMember{}, global.Usagef("%s already has a member named %s; a new key needs a new name, such as %[2]sb",
 			rosterFile, name)
 	}
 	if _, exists := d.files[envFile(name)]; exists {
@@ -68,18 +70,23 @@ func (d *orgDir) prepareNewMember(request string) (newMember, error) {
 
 var validName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,29}$`)
 
-// checkName accepts names that are safe as a file name, a Compose service and a database role.
-func checkName(name string) error {
+// CheckName returns an error if a member's name has the wrong form.
+func CheckName(name string) error {
 	if !validName.MatchString(name) {
-		return usagef("invalid member name %.42q: use 1 to 30 characters from a-z, 0-9 and -, starting with a letter",
-			roster.HideKeys(name))
+		return global.Usagef("invalid member name %.42q: use 1 to 30 characters from a-z, 0-9 and -, "+
+			"starting with a letter", roster.HideKeys(name))
 	}
+	return nil
+}
+
+// checkNodeName accepts names that are safe as a file name, a Compose service and a database role.
+func checkNodeName(name string) error {
 	const otherFiles = "bootstrap db migrate network"
 	const yamlWords = "true false yes no on off null"
 	if slices.Contains(strings.Fields(otherFiles+" "+yamlWords), name) {
-		return usagef("the name %s is reserved; choose another name", name)
+		return global.Usagef("the name %s is reserved; choose another name", name)
 	}
-	return nil
+	return CheckName(name)
 }
 
 // reuseNode reuses an env file left over from a canceled change. A key that is already in the roster may have
@@ -87,7 +94,7 @@ func checkName(name string) error {
 func (d *orgDir) reuseNode(name string) (newMember, error) {
 	address, found := d.addressOf(name)
 	if !found || len(d.roster.linesOf(address.String())) > 0 {
-		return newMember{}, usagef("%s exists and will not be overwritten; choose another name", envFile(name))
+		return newMember{}, global.Usagef("%s exists and will not be overwritten; choose another name", envFile(name))
 	}
 	return newMember{name: name, address: address, settings: d.files[envFile(name)]}, nil
 }
@@ -109,9 +116,9 @@ func (d *orgDir) generateNode(name string) (newMember, error) {
 	if err != nil {
 		return newMember{}, err
 	}
-	inherited := parseEnv(d.files[networkFile] + "\n" + d.files[model])
-	networkKey := quoteEnv(inherited["GP_NETWORKKEY"])
-	database := quoteEnv(d.databaseFor(name, inherited["GP_DATABASEURL"]))
+	inherited := envfile.Parse(d.files[networkFile] + "\n" + d.files[model])
+	networkKey := envfile.Quote(inherited["GP_NETWORKKEY"])
+	database := envfile.Quote(d.databaseFor(name, inherited["GP_DATABASEURL"]))
 	settings := fmt.Sprintf(nodeFormat, name, d.network, key.Address(), secret(key), networkKey, database)
 	settings += inheritedFiles(inherited)
 	return newMember{name: name, address: key.Address(), settings: settings, keyIsNew: true}, nil
@@ -121,7 +128,7 @@ func (d *orgDir) generateNode(name string) (newMember, error) {
 func inheritedFiles(inherited map[string]string) (lines string) {
 	for _, name := range []string{"GP_NETWORKKEY_FILE", "GP_DATABASEURL_FILE"} {
 		if path := inherited[name]; path != "" {
-			lines += "# The file at this path must exist on the node's machine.\n" + name + "=" + quoteEnv(path) + "\n"
+			lines += "# The file at this path must exist on the node's machine.\n" + name + "=" + envfile.Quote(path) + "\n"
 		}
 	}
 	return lines
@@ -131,7 +138,7 @@ func inheritedFiles(inherited map[string]string) (lines string) {
 // member, whose file may be out of date.
 func (d *orgDir) envFileToCopy() (file string, found bool) {
 	var staying, leaving string
-	for _, line := range d.roster.memberLinesInOrder() {
+	for _, line := range d.roster.MemberLinesInOrder() {
 		candidate := envFile(line.Name())
 		if line.Name() == "" || d.files[candidate] == "" {
 			continue

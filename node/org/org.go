@@ -1,6 +1,8 @@
 // Package org manages an organization: a directory containing a network's keys, its roster, the settings for
-// each node, and a Compose file that runs them. [New] creates the directory, and [Change] changes its members
-// or quorum.
+// each node, and a Compose file that runs them. It may use consensus, the settings, keys and the disk, but no database
+// and no running node.
+//
+// [New] creates the directory, and [Change] changes its members or quorum.
 //
 // This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
@@ -63,7 +65,7 @@ func New(o Options) (Organisation, error) {
 	}
 	preset, err := config.Preset(o.Preset)
 	if err != nil {
-		return Organisation{}, fmt.Errorf("%w: %w", global.ErrUsage, err)
+		return Organisation{}, global.Usagef("%w", err)
 	}
 	created := Organisation{Name: o.Name, Dir: filepath.Clean(o.Dir), Quorum: roster.SafeQuorum(o.Nodes)}
 	files, err := created.generateFiles(o.Nodes, preset)
@@ -79,9 +81,9 @@ func New(o Options) (Organisation, error) {
 func (o Options) check() error {
 	switch {
 	case !global.ValidNetwork(o.Name):
-		return fmt.Errorf("%w: invalid network name %q: expected %s", global.ErrUsage, o.Name, global.NetworkRule)
+		return global.Usagef("invalid network name %q: expected %s", o.Name, global.NetworkRule)
 	case o.Nodes < MinNodes || o.Nodes > MaxNodes:
-		return fmt.Errorf("%w: --nodes must be between %d and %d, got %d", global.ErrUsage, MinNodes, MaxNodes, o.Nodes)
+		return global.Usagef("--nodes must be between %d and %d, got %d", MinNodes, MaxNodes, o.Nodes)
 	}
 	_, err := os.Lstat(o.Dir)
 	switch {
@@ -149,10 +151,7 @@ func (o *Organisation) generateFiles(nodes int, preset []string) (map[string]str
 }
 
 // secret encodes a private key in the format of GP_PRIVATEKEY.
-func secret(k signing.Key) string {
-	b := k.Secret()
-	return hex.EncodeToString(b[:])
-}
+func secret(k signing.Key) string { return fmt.Sprintf("%x", k.Secret()) }
 
 // render fills in the templates and returns the files by name.
 func (p templateData) render() (map[string]string, error) {
@@ -198,15 +197,15 @@ func writeDir(dir string, files map[string]string) error {
 	if err != nil {
 		return err
 	}
-	for name, content := range files {
-		if err := writeFile(filepath.Join(tmp, name), content, secretMode); err != nil {
-			return errors.Join(err, os.RemoveAll(tmp))
-		}
+	var edits []edit
+	for name, text := range files {
+		edits = append(edits, edit{name: name, text: text, mustBeNew: true})
 	}
-	if err := applyEdits(tmp, []edit{{name: mountedRoster, text: files[rosterFile]}}); err != nil {
-		return errors.Join(err, os.RemoveAll(tmp))
+	edits = append(edits, edit{name: mountedRoster, text: files[rosterFile]})
+	if err = applyEdits(tmp, edits); err == nil {
+		err = os.Rename(tmp, dir) // fails if a non-empty directory has appeared there
 	}
-	if err := os.Rename(tmp, dir); err != nil { // fails if a non-empty directory has appeared there
+	if err != nil {
 		return errors.Join(err, os.RemoveAll(tmp))
 	}
 	return nil

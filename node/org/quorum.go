@@ -44,7 +44,7 @@ func (c *change) checkQuorums(o ChangeOptions, now time.Time) error {
 		if i == 0 {
 			advice = fmt.Sprintf("keep at least %d members, or confirm it with --quorum %d", MinNodes, period.Quorum)
 		}
-		return usagef("after this change, %s, which is unsafe; %s", describeQuorum(period), advice)
+		return global.Usagef("after this change, %s, which is unsafe; %s", describeQuorum(period), advice)
 	}
 	return nil
 }

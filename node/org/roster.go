@@ -13,11 +13,11 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// rosterText is a parsed roster together with its source text. Edits change individual lines and reparse the
-// result, so comments are preserved and every rosterText is valid.
-type rosterText struct {
+// RosterText is a parsed roster together with its source text. Edits change individual lines and reparse the
+// result, so comments are preserved and every RosterText is valid.
+type RosterText struct {
 	*roster.Roster
-	text string // normalized by roster.Normalize, so editing a line affects only one member
+	Text string // normalized by roster.Normalize, so editing a line affects only one member
 }
 
 var (
@@ -27,22 +27,23 @@ var (
 	formerEndComment = regexp.MustCompile(`^(.*)` + formerEnd + `(\S+)(.*\n)`)
 )
 
-func parseRoster(text string, quorum int) (rosterText, error) {
+// ParseRoster normalizes and parses the content of roster.txt. It passes quorum to roster.Parse.
+func ParseRoster(text string, quorum int) (RosterText, error) {
 	plain, err := roster.Normalize(strings.NewReader(text))
 	if err != nil {
-		return rosterText{}, fmt.Errorf("%s: %w", rosterFile, err)
+		return RosterText{}, fmt.Errorf("%s: %w", rosterFile, err)
 	}
 	parsed, err := roster.Parse(strings.NewReader(plain), quorum)
 	if err != nil {
-		return rosterText{}, fmt.Errorf("%s: %w", rosterFile, err)
+		return RosterText{}, fmt.Errorf("%s: %w", rosterFile, err)
 	}
-	return rosterText{Roster: parsed, text: plain}, nil
+	return RosterText{Roster: parsed, Text: plain}, nil
 }
 
 // withMembers returns the roster with members added and removed at date.
-func (r rosterText) withMembers(
+func (r RosterText) withMembers(
 	newMembers []newMember, leaving []signing.Address, date time.Time,
-) (rosterText, error) {
+) (RosterText, error) {
 	lines := r.lines()
 	for _, m := range r.MemberLines() {
 		if slices.Contains(leaving, m.Address) && (m.Until.IsZero() || m.Until.After(date)) {
@@ -50,23 +51,24 @@ func (r rosterText) withMembers(
 		}
 	}
 	for _, n := range newMembers {
-		lines = append(lines, fmt.Sprintf("%s from=%s # %s\n", n.address, global.RFC3339(date), n.name))
+		line := roster.MemberLine{Address: n.address, From: date, Comment: n.name}
+		lines = append(lines, line.Text())
 	}
 	return r.withLines(lines)
 }
 
 // withQuorum returns the roster with the quorum changed at date. It also records the initial quorum, so that
 // the file alone is enough to verify prices.
-func (r rosterText) withQuorum(quorum int, date time.Time) (rosterText, error) {
+func (r RosterText) withQuorum(quorum int, date time.Time) (RosterText, error) {
 	lines := r.lines()
 	added := ""
 	if quorum != r.At(date).Quorum {
-		added = fmt.Sprintf("quorum=%d from=%s\n", quorum, global.RFC3339(date))
+		added = roster.QuorumLine{Count: quorum, From: date}.Text()
 	}
 	earlier := slices.DeleteFunc(r.QuorumLines(), func(q roster.QuorumLine) bool { return q.From.After(date) })
 	if len(earlier) == 0 {
-		first := fmt.Sprintf("quorum=%d\n", r.firstQuorum())
-		return r.withLines(slices.Insert(lines, r.memberLinesInOrder()[0].Line-1, first, added))
+		first := roster.QuorumLine{Count: r.firstQuorum()}.Text()
+		return r.withLines(slices.Insert(lines, r.MemberLinesInOrder()[0].Line-1, first, added))
 	}
 	last := earlier[len(earlier)-1]
 	if !last.From.Equal(date) {
@@ -77,7 +79,7 @@ func (r rosterText) withQuorum(quorum int, date time.Time) (rosterText, error) {
 }
 
 // withoutDate returns the roster with every change at date removed.
-func (r rosterText) withoutDate(date time.Time) (rosterText, error) {
+func (r RosterText) withoutDate(date time.Time) (RosterText, error) {
 	lines := r.lines()
 	for _, m := range r.MemberLines() {
 		endsEarlier := !m.Until.IsZero() && m.Until.Before(date)
@@ -100,7 +102,7 @@ func (r rosterText) withoutDate(date time.Time) (rosterText, error) {
 		}
 	}
 	if slices.Equal(lines, r.lines()) {
-		return rosterText{}, usagef("no change is scheduled for %s; use a from= or until= date from %s",
+		return RosterText{}, global.Usagef("no change is scheduled for %s; use a from= or until= date from %s",
 			global.RFC3339(date), rosterFile)
 	}
 	return r.withLines(lines)
@@ -133,17 +135,17 @@ func replaceUntil(line, until string) string {
 	return untilField.ReplaceAllString(words, "") + until + line[len(words):]
 }
 
-func (r rosterText) lines() []string { return slices.Collect(strings.Lines(r.text)) }
+func (r RosterText) lines() []string { return slices.Collect(strings.Lines(r.Text)) }
 
-func (r rosterText) withLines(lines []string) (rosterText, error) {
-	return parseRoster(strings.Join(lines, ""), r.firstQuorum())
+func (r RosterText) withLines(lines []string) (RosterText, error) {
+	return ParseRoster(strings.Join(lines, ""), r.firstQuorum())
 }
 
-func (r rosterText) firstQuorum() int { return r.At(time.Time{}).Quorum }
+func (r RosterText) firstQuorum() int { return r.At(time.Time{}).Quorum }
 
 // findMembers resolves names or addresses to members that are active at date or later. A name must belong to one
 // key in the whole roster, or a removal meant for a departing key could hit its successor.
-func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Address, error) {
+func (r RosterText) findMembers(words []string, date time.Time) ([]signing.Address, error) {
 	var members []signing.Address
 	for _, word := range words {
 		var found []signing.Address
@@ -154,9 +156,9 @@ func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Addre
 		}
 		switch {
 		case len(found) > 1:
-			return nil, usagef("several members are named %s; use one of these addresses: %v", word, found)
-		case len(found) == 0 || !slices.Contains(r.activeFrom(date), found[0]):
-			return nil, usagef("%.42q is not a member at that time or later; use a name or address from %s",
+			return nil, global.Usagef("several members are named %s; use one of these addresses: %v", word, found)
+		case len(found) == 0 || !slices.Contains(r.ActiveFrom(date), found[0]):
+			return nil, global.Usagef("%.42q is not a member at that time or later; use a name or address from %s",
 				roster.HideKeys(word), rosterFile)
 		}
 		members = append(members, found[0])
@@ -165,27 +167,17 @@ func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Addre
 }
 
 // linesOf returns the member lines that match a name or address.
-func (r rosterText) linesOf(word string) []roster.MemberLine {
-	return slices.DeleteFunc(r.memberLinesInOrder(), func(m roster.MemberLine) bool {
+func (r RosterText) linesOf(word string) []roster.MemberLine {
+	return slices.DeleteFunc(r.MemberLinesInOrder(), func(m roster.MemberLine) bool {
 		fullName, _, _ := strings.Cut(m.Comment, " #")
 		hasName := word != "" && (m.Name() == word || fullName == word)
 		return !hasName && !strings.EqualFold(m.Address.String(), word)
 	})
 }
 
-func (r rosterText) memberLinesInOrder() []roster.MemberLine {
+// MemberLinesInOrder returns the member lines in the order of the file.
+func (r RosterText) MemberLinesInOrder() []roster.MemberLine {
 	lines := r.MemberLines()
 	slices.SortFunc(lines, func(a, b roster.MemberLine) int { return a.Line - b.Line })
 	return lines
-}
-
-// activeFrom returns the members that are active at date or later.
-func (r rosterText) activeFrom(date time.Time) []signing.Address {
-	return r.PeriodsFrom(date)[0].PresentAndComing
-}
-
-// digest returns a hash that is equal for rosters with the same members and quorum in every round.
-func (r rosterText) digest() signing.Digest {
-	periods := r.Periods()
-	return periods[len(periods)-1].Digest
 }

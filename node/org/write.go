@@ -11,19 +11,22 @@ import (
 	"github.com/google/renameio/v2"
 
 	"github.com/gossip-price/gossip-price/node/internal/atomicfile"
+	"github.com/gossip-price/gossip-price/node/org/internal/textfile"
 )
 
 const (
-	secretMode fs.FileMode = 0o600
 	// The containers run as a different user, so their copy must be world-readable.
 	mountedMode    fs.FileMode = 0o644
 	mountedDirMode fs.FileMode = 0o755
 )
 
+// LockFile exists in a directory while it is being changed.
+const LockFile = ".change.lock"
+
 // lockDir prevents concurrent changes. If two started from the same roster, one would be lost.
 func lockDir(dir string) (unlock func(), err error) {
-	path := filepath.Join(dir, ".change.lock")
-	err = writeFile(path, "", secretMode)
+	path := filepath.Join(dir, LockFile)
+	err = textfile.Create(dir, textfile.Secret(LockFile, ""))
 	switch {
 	case errors.Is(err, fs.ErrExist):
 		return nil, fmt.Errorf("another change is in progress; if not, delete %s and copy %s to %s: %w",
@@ -70,7 +73,7 @@ func (e edit) apply(dir string) (undo func() error, err error) {
 	path := filepath.Join(dir, e.name)
 	remove := func() error { return os.Remove(path) }
 	if e.mustBeNew {
-		return remove, writeFile(path, e.text, secretMode)
+		return remove, textfile.Create(dir, textfile.Secret(e.name, e.text))
 	}
 	if e.name == mountedRoster { // always the last edit, so it is never undone
 		return remove, writeMounted(path, e.text)
@@ -79,16 +82,12 @@ func (e edit) apply(dir string) (undo func() error, err error) {
 	if err != nil {
 		return nil, err
 	}
-	info, err := os.Stat(target)
-	if err != nil {
-		return nil, err
-	}
 	former, err := os.ReadFile(target)
 	if err != nil {
 		return nil, err
 	}
-	restore := func() error { return replaceFile(target, string(former), info.Mode()) }
-	return restore, replaceFile(target, e.text, info.Mode())
+	restore := func() error { return replaceFile(target, former) }
+	return restore, replaceFile(target, []byte(e.text))
 }
 
 func writeMounted(path, text string) error {
@@ -99,28 +98,11 @@ func writeMounted(path, text string) error {
 	if err := os.Chmod(dir, mountedDirMode); err != nil { // override the umask
 		return err
 	}
-	return replaceFile(path, text, mountedMode)
+	return atomicfile.Write(path, []byte(text), mountedMode, renameio.IgnoreUmask())
 }
 
-// replaceFile replaces a file atomically, so that nodes never read a partial file. It overrides the umask before the
-// file appears, because the nodes may run as a different user.
-func replaceFile(path, text string, mode fs.FileMode) error {
-	return atomicfile.Write(path, []byte(text), mode, renameio.IgnoreUmask())
-}
-
-// writeFile creates and syncs a new file. On error, it removes the partial file.
-func writeFile(path, text string, mode fs.FileMode) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(text)
-	if mode != secretMode { // the umask may have cleared group and other permissions
-		err = errors.Join(err, f.Chmod(mode))
-	}
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	return nil
+// replaceFile replaces a file atomically, so that nodes never read a partial file. It keeps the file's permissions
+// regardless of the umask, because the nodes may run as a different user.
+func replaceFile(path string, content []byte) error {
+	return atomicfile.Write(path, content, 0o600, renameio.WithExistingPermissions())
 }

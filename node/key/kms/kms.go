@@ -1,4 +1,5 @@
-// Package kms talks to the services that hold a remote key.
+// Package kms talks to the services that hold a remote key. It may use the network, the cloud SDKs and the signing
+// program, but no other package of this module.
 package kms
 
 import (

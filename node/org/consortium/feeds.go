@@ -14,6 +14,8 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/node/org/internal/envfile"
+	"github.com/gossip-price/gossip-price/node/org/internal/textfile"
 )
 
 const (
@@ -51,11 +53,11 @@ func (n *Network) checkFeeds() (err error) {
 }
 
 // feedsFiles returns the feeds file in dir, if there is one.
-func (n *Network) feedsFiles(dir string) []file {
+func (n *Network) feedsFiles(dir string) []textfile.File {
 	if !n.config.SharedFeeds {
 		return nil
 	}
-	return []file{public(filepath.Join(dir, feedsFile), n.feedsText)}
+	return []textfile.File{textfile.Public(filepath.Join(dir, feedsFile), n.feedsText)}
 }
 
 // describeFeeds returns the whole feeds file, or how it has changed. Unlike the rest of the review, it
@@ -69,16 +71,10 @@ func (n *Network) describeFeeds(before *Network) string {
 	return string(changes[max(0, bytes.IndexByte(changes, '\n')):]) // drop the "diff OLD NEW" header
 }
 
-// localAssignment tolerates whatever else the operator has written in node.env.
-var localAssignment = regexp.MustCompile(`(?m)^\s*(?:export\s+)?(\w+)=['"]?([^'"\n]*)`)
-
 // LocalWarning returns lines that say why the node in the current directory won't start or price as n says, or "".
 func (n *Network) LocalWarning() string {
-	text, _ := ReadFile(localFile) // without it, the node can't start, and says why
-	local := map[string]string{}
-	for _, match := range localAssignment.FindAllStringSubmatch(text, -1) {
-		local[match[1]] = match[2]
-	}
+	text, _ := textfile.Read(localFile) // without it, the node can't start, and says why
+	local := envfile.Parse(text)
 	var warnings strings.Builder
 	settings := maps.Clone(n.settings)
 	for _, name := range pricingSettings {

@@ -7,21 +7,22 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/org"
+	"github.com/gossip-price/gossip-price/node/org/internal/envfile"
+	"github.com/gossip-price/gossip-price/node/org/internal/textfile"
 )
 
 const (
 	rosterHeader   = "# Members of network %s. Public: anyone who verifies prices needs this file.\nquorum=%d\n"
 	settingsHeader = "# Settings that all members share. Public. To run a node, use 'gossip-price org join'.\n"
-	lockFile       = ".change.lock"
 )
 
 // Found creates the public directory of a new network from its member lines. set overrides the default
@@ -32,16 +33,16 @@ func Found(dir, name string, memberLines, set []string, feedsPath string) (*Netw
 		return nil, err
 	}
 	if len(members) < org.MinNodes || len(members) > org.MaxNodes {
-		return nil, usagef("a network needs %d to %d members, got %d", org.MinNodes, org.MaxNodes, len(members))
+		return nil, global.Usagef("a network needs %d to %d members, got %d", org.MinNodes, org.MaxNodes, len(members))
 	}
-	settings, err := parseSettings(append([]string{
+	settings, err := envfile.ParsePlain(append([]string{
 		"GP_PAIRS=ETH-USD", "GP_FETCHPRICEINTERVAL=10m", "GP_MAXDEVIATION=1%", "GP_NETWORK=" + name,
 	}, set...))
 	if err != nil {
-		return nil, usagef("--set: %v", err)
+		return nil, global.Usagef("--set: %w", err)
 	}
 	if settings["GP_NETWORK"] != name {
-		return nil, usagef("--set can't change GP_NETWORK, which is the NAME argument")
+		return nil, global.Usagef("--set can't change GP_NETWORK, which is the NAME argument")
 	}
 	rosterText := fmt.Sprintf(rosterHeader, name, roster.SafeQuorum(len(members)))
 	for _, m := range members {
@@ -49,25 +50,28 @@ func Found(dir, name string, memberLines, set []string, feedsPath string) (*Netw
 	}
 	settings["GP_BOOTSTRAPADDR"] = addEndpoints(input.List(settings["GP_BOOTSTRAPADDR"]), members)
 	if settings["GP_BOOTSTRAPADDR"] == "" {
-		return nil, usagef("no member has a host, so the nodes could not find each other; %s", wantLine)
+		return nil, global.Usagef("no member has a host, so the nodes could not find each other; %s", wantLine)
 	}
 	if _, isSet := settings["GP_SHAREDFEEDS"]; isSet {
-		return nil, usagef("--set can't change GP_SHAREDFEEDS; use --feeds")
+		return nil, global.Usagef("--set can't change GP_SHAREDFEEDS; use --feeds")
 	} else if feedsPath != "" {
 		settings["GP_SHAREDFEEDS"] = "true"
 	}
 	if _, err := checkShared(settings); err != nil {
-		return nil, usagef("%v", err)
+		return nil, global.Usagef("%w", err)
 	}
 	n, err := parseNetwork(rosterText, formatSettings(settings), 0)
 	if err == nil && feedsPath != "" {
-		n.feedsText, err = ReadFile(feedsPath)
+		n.feedsText, err = textfile.Read(feedsPath)
 	}
 	if err == nil {
 		err = n.checkFeeds()
 	}
 	if err == nil {
-		err = createFiles(dir, append([]file{{mode: publicDir}}, n.files()...))
+		files := append([]textfile.File{{Mode: textfile.PublicDir}}, n.feedsFiles("")...)
+		files = append(files, textfile.Public(rosterFile, n.Roster.Text),
+			textfile.Public(settingsFile, settingsHeader+formatSettings(n.settings)))
+		err = textfile.Create(dir, files...)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("create network: %w", err)
@@ -85,17 +89,6 @@ func addEndpoints(endpoints []string, members []member) string {
 	return strings.Join(endpoints, ",")
 }
 
-var bootstrapLine = regexp.MustCompile(`(?m)^[ \t]*GP_BOOTSTRAPADDR=.*`)
-
-// withBootstrap sets GP_BOOTSTRAPADDR in an env file, and leaves its other lines as they are.
-func withBootstrap(settingsText, endpoints string) string {
-	line := "GP_BOOTSTRAPADDR=" + endpoints
-	if !bootstrapLine.MatchString(settingsText) {
-		return strings.TrimRight(settingsText, "\n") + "\n" + line + "\n"
-	}
-	return bootstrapLine.ReplaceAllLiteralString(settingsText, line)
-}
-
 // Changed is the result of [Change].
 type Changed struct {
 	org.Outcome
@@ -107,12 +100,12 @@ type Changed struct {
 // bootstrap nodes. A departing member remains one until the first change after it has left.
 func Change(o org.ChangeOptions, now time.Time) (Changed, error) {
 	if _, err := os.Stat(filepath.Join(o.Dir, config.FingerprintFile)); err == nil {
-		return Changed{}, usagef("%s is a node's own copy, because it has a %s; change the public directory, "+
+		return Changed{}, global.Usagef("%s is a node's own copy, because it has a %s; change the public directory, "+
 			"and then accept that", o.Dir, config.FingerprintFile)
 	}
 	if !o.PlanOnly { // two changes that start from the same roster would lose one
-		lock := filepath.Join(o.Dir, lockFile)
-		if err := secret(lockFile, "").create(o.Dir); errors.Is(err, fs.ErrExist) {
+		lock := filepath.Join(o.Dir, org.LockFile)
+		if err := textfile.Create(o.Dir, textfile.Secret(org.LockFile, "")); errors.Is(err, fs.ErrExist) {
 			return Changed{}, fmt.Errorf("another change is in progress; if not, delete %s", lock)
 		} else if err != nil && !errors.Is(err, fs.ErrNotExist) { // Read reports a missing directory
 			return Changed{}, fmt.Errorf("lock the public directory: %w", err)
@@ -133,47 +126,38 @@ func Change(o org.ChangeOptions, now time.Time) (Changed, error) {
 	}
 	isGone := func(endpoint string) bool {
 		owner := ownerOf(endpoint)
-		return before.lists(owner) && !slices.Contains(after.Active(now), owner)
+		return before.lists(owner) && !slices.Contains(after.Roster.ActiveFrom(now), owner)
 	}
 	after.settings["GP_BOOTSTRAPADDR"] = addEndpoints(slices.DeleteFunc(before.endpoints(), isGone), added)
-	files := []file{public(rosterFile, after.rosterText)}
+	files := []textfile.File{textfile.Public(rosterFile, after.Roster.Text)}
 	if !maps.Equal(before.settings, after.settings) { // first, so that an interrupted change can be repeated
-		text := withBootstrap(before.settingsText, after.settings["GP_BOOTSTRAPADDR"])
-		files = slices.Insert(files, 0, public(settingsFile, text))
+		text := envfile.Set(before.settingsText, "GP_BOOTSTRAPADDR", after.settings["GP_BOOTSTRAPADDR"])
+		files = slices.Insert(files, 0, textfile.Public(settingsFile, text))
 	}
-	outcome.Dir, outcome.Applied, outcome.Files = filepath.Clean(o.Dir), !o.PlanOnly, namesOf(files)
+	outcome.Files = textfile.Names(files)
 	outcome.RestartMachines = false // the nodes always follow a roster file
 	outcome.Warnings = append(outcome.Warnings, after.hostWarnings()...)
 	if outcome.Applied {
-		err = replaceFiles(o.Dir, files)
+		err = textfile.Replace(o.Dir, files...)
 	}
 	return Changed{Outcome: outcome, Fingerprint: after.Fingerprint(), Before: before, After: after}, err
 }
 
-// changeRoster runs org.Change on a temporary copy of n. In the directory itself, org.Change would act on any
-// other files and links that its sender put there.
+// changeRoster returns a copy of n with the new roster. It doesn't call org.Change, which would act on any other files
+// and links that the directory's sender put there.
 func (n *Network) changeRoster(o org.ChangeOptions, added []member, now time.Time) (org.Outcome, *Network, error) {
-	o.Add, o.PlanOnly = nil, false
+	o.Add = nil
 	for _, m := range added {
 		hasName := func(other roster.MemberLine) bool { return other.Name() == m.name && other.Address != m.address }
 		if slices.ContainsFunc(n.Roster.MemberLines(), hasName) {
-			return org.Outcome{}, nil, usagef("the roster already has a member named %s; a new key needs a new name, "+
-				"such as %[1]s2", m.name)
+			return org.Outcome{}, nil, global.Usagef("the roster already has a member named %s; "+
+				"a new key needs a new name, such as %[1]s2", m.name)
 		}
 		o.Add = append(o.Add, m.name+"="+m.address.String())
 	}
-	var err error
-	if o.Dir, err = os.MkdirTemp("", "gossip-price-"); err != nil {
-		return org.Outcome{}, nil, fmt.Errorf("copy network: %w", err)
-	}
-	defer func() { _ = os.RemoveAll(o.Dir) }()
-	if err := createFiles(o.Dir, n.files()); err != nil {
-		return org.Outcome{}, nil, fmt.Errorf("copy network: %w", err)
-	}
-	outcome, err := org.Change(o, now)
-	if err != nil {
-		return org.Outcome{}, nil, err
-	}
-	changed, err := Read(o.Dir)
-	return outcome, changed, err
+	outcome, edited, err := org.ChangeRoster(n.Roster, n.config, o, now)
+	changed := *n
+	changed.Roster = edited
+	changed.settings = maps.Clone(n.settings)
+	return outcome, &changed, err
 }

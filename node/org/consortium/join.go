@@ -1,7 +1,7 @@
 package consortium
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/node/org/internal/textfile"
 )
 
 // acceptedDir contains the copy of the public directory that the node reads. Like all of a node's files, it is
@@ -43,24 +45,19 @@ With systemd, first run: set -a; . accepted/network.env; . ./node.env
 
 // JoinOptions describes a party's node.
 type JoinOptions struct {
-	Address      signing.Address
-	RemoteKey    string   // such as awskms://ALIAS; empty for a key file
-	KeyFile      string   // the key, or the program of a command:// key; otherwise empty
+	PublicDir    string   // where the network was read from
+	Key          string   // the path of a key file, or a location such as awskms://ALIAS
 	PasswordFile string   // empty unless the key is encrypted
 	Set          []string // local settings, as NAME=VALUE
 	Systemd      bool     // write a systemd unit instead of a Compose file
 }
 
-// Join writes everything that a member's node needs into the current directory, and returns the names of the
-// new files. It refers to the key without copying it, and never overwrites a file.
-func Join(n *Network, o JoinOptions, now time.Time) ([]string, error) {
-	if !slices.Contains(n.Active(now), o.Address) {
-		return nil, fmt.Errorf("the key in %s (%s) is not a member of %s: send your member line to the founder or "+
-			"to any member, and ask for a new copy of the public directory", cmp.Or(o.RemoteKey, o.KeyFile), o.Address, n.Name())
-	}
-	s, err := newService(n, o)
+// Join writes everything that a member's node needs into the current directory, and returns the member's address and
+// the names of the new files. It refers to the key without copying it, and never overwrites a file.
+func Join(ctx context.Context, n *Network, o JoinOptions, now time.Time) (signing.Address, []string, error) {
+	s, err := newService(ctx, n, o, now)
 	if err != nil {
-		return nil, err
+		return signing.Address{}, nil, err
 	}
 	generate := s.composeFiles
 	if o.Systemd {
@@ -68,16 +65,17 @@ func Join(n *Network, o JoinOptions, now time.Time) ([]string, error) {
 	}
 	files, err := generate()
 	if err != nil {
-		return nil, err
+		return s.Address, nil, err
 	}
 	const header = "# SECRET. Settings for this node only. See docs/reference/settings.md.\n"
-	files = append(files, secret(localFile, header+formatSettings(s.settings)),
-		file{name: "data", mode: secretDir}, file{name: acceptedDir, mode: publicDir})
-	if err := createFiles(".", slices.Concat(files, n.acceptedFiles())); err != nil {
-		return nil, fmt.Errorf("write the node's files: %w; use a directory that contains only the key and the "+
-			"public directory", err)
+	files = append(files, textfile.Secret(localFile, header+formatSettings(s.settings)),
+		textfile.File{Name: "data", Mode: textfile.SecretDir},
+		textfile.File{Name: acceptedDir, Mode: textfile.PublicDir})
+	if err := textfile.Create(".", slices.Concat(files, n.acceptedFiles())...); err != nil {
+		return s.Address, nil, fmt.Errorf("write the node's files: %w; use a directory that contains only the key "+
+			"and the public directory", err)
 	}
-	return namesOf(files), nil
+	return s.Address, textfile.Names(files), nil
 }
 
 // Update replaces the accepted copy, before, with n. The node reloads the roster by itself. restart reports
@@ -85,12 +83,12 @@ func Join(n *Network, o JoinOptions, now time.Time) ([]string, error) {
 func Update(before, n *Network) (restart bool, err error) {
 	feedsPath := filepath.Join(acceptedDir, feedsFile)
 	if n.config.SharedFeeds && !before.config.SharedFeeds {
-		if own, err := ReadFile(feedsPath); !errors.Is(err, fs.ErrNotExist) && own != n.feedsText {
-			return false, usagef("the shared feeds file would overwrite %s, which 'org join' didn't install; "+
+		if own, err := textfile.Read(feedsPath); !errors.Is(err, fs.ErrNotExist) && own != n.feedsText {
+			return false, global.Usagef("the shared feeds file would overwrite %s, which 'org join' didn't install; "+
 				"move that file, and accept again", feedsPath)
 		}
 	}
-	if err := replaceFiles(".", n.acceptedFiles()); err != nil {
+	if err := textfile.Replace(".", n.acceptedFiles()...); err != nil {
 		return false, fmt.Errorf("install the change: %w", err)
 	}
 	if before.config.SharedFeeds && !n.config.SharedFeeds {
@@ -102,11 +100,11 @@ func Update(before, n *Network) (restart bool, err error) {
 
 // acceptedFiles drops the comment lines, because env file parsers disagree on where one ends. The settings come
 // last, because they may refer to the feeds file.
-func (n *Network) acceptedFiles() []file {
-	files := []file{
-		public(filepath.Join(acceptedDir, rosterFile), n.plainRoster()),
-		public(fingerprintFile, n.Fingerprint()+"\n"),
+func (n *Network) acceptedFiles() []textfile.File {
+	files := []textfile.File{
+		textfile.Public(filepath.Join(acceptedDir, rosterFile), n.plainRoster()),
+		textfile.Public(fingerprintFile, n.Fingerprint()+"\n"),
 	}
 	files = append(files, n.feedsFiles(acceptedDir)...)
-	return append(files, public(filepath.Join(acceptedDir, settingsFile), formatSettings(n.settings)))
+	return append(files, textfile.Public(filepath.Join(acceptedDir, settingsFile), formatSettings(n.settings)))
 }

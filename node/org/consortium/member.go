@@ -12,8 +12,11 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
+	"github.com/gossip-price/gossip-price/node/org"
+	"github.com/gossip-price/gossip-price/node/org/internal/envfile"
 )
 
 // member is the content of a member line, the only thing that a party publishes about its node:
@@ -30,10 +33,7 @@ const (
 	wantLine    = "want the member line that 'gossip-price keygen --name NAME --host HOST' prints"
 )
 
-var (
-	validName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,29}$`) // the same rule as in org.Change
-	validHost = regexp.MustCompile(`^/(dns[46]?|ip[46])/[\w.:-]+/tcp/[1-9]\d*/p2p/\w+$`)
-)
+var validHost = regexp.MustCompile(`^/(dns[46]?|ip[46])/[\w.:-]+/tcp/[1-9]\d*/p2p/\w+$`)
 
 // MemberLine returns the member line for a key. host is HOST, HOST:PORT, or empty if other members can't
 // connect to the node.
@@ -69,9 +69,9 @@ func hostToMultiaddr(hostPort string) string {
 func parseMembers(texts []string) ([]member, error) {
 	var lines []string
 	for _, text := range texts {
-		items := input.List(strings.Join(withoutComments(strings.Split(text, "\n")), ","))
+		items := input.List(strings.Join(envfile.WithoutComments(strings.Split(text, "\n")), ","))
 		if len(items) == 0 {
-			return nil, usagef("got an empty value or file; %s", wantLine)
+			return nil, global.Usagef("got an empty value or file; %s", wantLine)
 		}
 		lines = append(lines, items...)
 	}
@@ -83,7 +83,7 @@ func parseMembers(texts []string) ([]member, error) {
 		}
 		for _, other := range members {
 			if other.name == m.name || other.address == m.address {
-				return nil, usagef("%s is listed twice: another line has the same name or key", m.name)
+				return nil, global.Usagef("%s is listed twice: another line has the same name or key", m.name)
 			}
 		}
 		members = append(members, m)
@@ -95,20 +95,19 @@ func parseMember(line string) (member, error) {
 	line = input.Trim(strings.TrimPrefix(line, "member line")) // the label in keygen's output
 	name, rest, hasName := strings.Cut(line, "=")
 	if !hasName {
-		return member{}, usagef("%.60q: %s", roster.HideKeys(line), wantLine)
+		return member{}, global.Usagef("%.60q: %s", roster.HideKeys(line), wantLine)
 	}
-	if !validName.MatchString(name) {
-		return member{}, usagef("invalid member name %.42q: use 1 to 30 characters from a-z, 0-9 and -, "+
-			"starting with a letter", roster.HideKeys(name))
+	if err := org.CheckName(name); err != nil {
+		return member{}, err
 	}
 	addressText, endpoint, hasEndpoint := strings.Cut(rest, "@")
 	address, err := signing.ParseAddress(addressText)
 	if err != nil {
-		return member{}, usagef("%s: %.60q: %s", name, roster.HideKeys(addressText), roster.WantAddress)
+		return member{}, global.Usagef("%s: %.60q: %s", name, roster.HideKeys(addressText), roster.WantAddress)
 	}
 	if hasEndpoint {
 		if err := checkEndpoint(endpoint, address); err != nil {
-			return member{}, usagef("%s: %v; %s, with a host such as %[1]s.example or 203.0.113.1:8000",
+			return member{}, global.Usagef("%s: %v; %s, with a host such as %[1]s.example or 203.0.113.1:8000",
 				name, err, wantLine)
 		}
 	}

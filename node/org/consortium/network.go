@@ -1,4 +1,5 @@
-// Package consortium sets up a network whose members don't trust each other.
+// Package consortium sets up a network whose members don't trust each other. It may use package org, the settings,
+// keys and the disk, but no database and no running node.
 //
 // The parties exchange only a public directory with roster.txt, network.env and optionally feeds.yaml. [Found]
 // creates it and [Change] edits it. Because the directory comes from another party, a node never reads it.
@@ -21,15 +22,16 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/org"
+	"github.com/gossip-price/gossip-price/node/org/internal/envfile"
+	"github.com/gossip-price/gossip-price/node/org/internal/textfile"
 )
 
 const (
 	rosterFile   = "roster.txt"
 	settingsFile = "network.env"
-	maxFileBytes = 1 << 20
 )
 
 // sharedSettings are the only variables allowed in network.env. The file becomes a node's environment, so its
@@ -44,8 +46,7 @@ var plainValue = regexp.MustCompile(`^[\w,./:%+@=-]*$`)
 
 // Network is the validated content of a public directory.
 type Network struct {
-	Roster     *roster.Roster
-	rosterText string // normalized
+	Roster org.RosterText
 
 	settingsText string // as written, with any comments
 	settings     map[string]string
@@ -57,13 +58,12 @@ type Network struct {
 	ignoresFeeds bool                // the directory has a feeds file that the settings don't share
 }
 
-var setsSigners = regexp.MustCompile(`(?m)^\s*(export\s+)?GP_SIGNERS\s*=`)
-
 // IsPublic reports whether to treat dir as a public directory, rather than as one created by org.New. In a
 // node's directory it always does, so that another party can't avoid validation by imitating org.New.
 func IsPublic(dir string) bool {
-	settings, err := ReadFile(filepath.Join(dir, settingsFile))
-	return HasJoined() || err == nil && !setsSigners.MatchString(settings)
+	settings, err := textfile.Read(filepath.Join(dir, settingsFile))
+	_, setsSigners := envfile.Parse(settings)["GP_SIGNERS"]
+	return HasJoined() || err == nil && !setsSigners
 }
 
 // Read reads and validates a public directory.
@@ -78,11 +78,16 @@ func Read(dir string) (*Network, error) {
 	return n, nil
 }
 
-// ReadAccepted reads the copy that the node in the current directory uses.
-func ReadAccepted() (*Network, error) {
+// ReadAccepted reads the copy that the node in the current directory uses. It fails unless the node belongs to the
+// named network.
+func ReadAccepted(network string) (*Network, error) {
 	n, err := readDir(acceptedDir, roster.DefaultQuorum) // if it states none, only an update can fix that
 	if err != nil {
 		return nil, fmt.Errorf("read network in %s: %w", acceptedDir, err)
+	}
+	if n.Name() != network {
+		return nil, fmt.Errorf("the node in this directory belongs to network %s; to join %s, use another directory",
+			n.Name(), network)
 	}
 	_ = n.checkFeeds() // after an interrupted update, it may not fit the settings, and only an update can fix that
 	return n, nil
@@ -97,7 +102,7 @@ func readDir(dir string, quorum int) (*Network, error) {
 			return "", fmt.Errorf("%s is missing or not a regular file; want the public directory that "+
 				"'org new --members' created", path)
 		}
-		return ReadFile(path)
+		return textfile.Read(path)
 	}
 	rosterText, rosterErr := read(rosterFile)
 	settingsText, err := read(settingsFile)
@@ -118,54 +123,21 @@ func readDir(dir string, quorum int) (*Network, error) {
 	return n, nil
 }
 
-// ReadFile returns a text file as UTF-8 with LF line endings.
-func ReadFile(path string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = file.Close() }()
-	text, err := global.ReadText(file, maxFileBytes)
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", path, err)
-	}
-	return text, nil
-}
-
 func parseNetwork(rosterText, settingsText string, quorum int) (n *Network, err error) {
 	n = &Network{settingsText: settingsText}
-	if n.settings, err = parseSettings(strings.Split(settingsText, "\n")); err == nil {
+	if n.settings, err = envfile.ParsePlain(strings.Split(settingsText, "\n")); err == nil {
 		n.config, err = checkShared(n.settings)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", settingsFile, err)
 	}
-	n.rosterText, err = roster.Normalize(strings.NewReader(rosterText))
-	if err == nil {
-		n.Roster, err = roster.Parse(strings.NewReader(n.rosterText), quorum)
+	if n.Roster, err = org.ParseRoster(rosterText, quorum); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		err = n.Roster.Check(time.Now())
-	}
-	if err != nil {
+	if err := n.Roster.Check(time.Now()); err != nil {
 		return nil, fmt.Errorf("%s: %w", rosterFile, err)
 	}
 	return n, nil
-}
-
-var assignment = regexp.MustCompile(`^(\w+)=(.*)$`)
-
-// parseSettings parses NAME=VALUE lines. The last value wins. Errors quote no value, which may be a secret.
-func parseSettings(lines []string) (map[string]string, error) {
-	settings := map[string]string{}
-	for _, line := range withoutComments(lines) {
-		match := assignment.FindStringSubmatch(line)
-		if match == nil {
-			return nil, fmt.Errorf("the setting that starts with %.12q is not in the form NAME=VALUE", line)
-		}
-		settings[match[1]] = match[2]
-	}
-	return settings, nil
 }
 
 func checkShared(settings map[string]string) (c config.Config, _ error) {
@@ -187,15 +159,6 @@ func checkShared(settings map[string]string) (c config.Config, _ error) {
 		return c, fmt.Errorf("%w: GP_NETWORK is missing", config.ErrInvalid)
 	}
 	return config.Parse(settings)
-}
-
-func withoutComments(lines []string) (content []string) {
-	for _, line := range lines {
-		if line = input.Trim(line); line != "" && !strings.HasPrefix(line, "#") {
-			content = append(content, line)
-		}
-	}
-	return content
 }
 
 // formatSettings returns an env file that is sorted by name.
@@ -226,20 +189,9 @@ func (n *Network) Fingerprint() string {
 	return strings.Join(groups, "-")
 }
 
-// files returns the content of a public directory.
-func (n *Network) files() []file {
-	return append(n.feedsFiles(""),
-		public(rosterFile, n.rosterText), public(settingsFile, settingsHeader+formatSettings(n.settings)))
-}
-
 // plainRoster returns the roster without blank lines or comment lines, which copying by hand may change.
 func (n *Network) plainRoster() string {
-	return strings.Join(withoutComments(strings.Split(n.rosterText, "\n")), "\n") + "\n"
-}
-
-// Active returns the current and future members.
-func (n *Network) Active(now time.Time) []signing.Address {
-	return n.Roster.PeriodsFrom(now)[0].PresentAndComing
+	return strings.Join(envfile.WithoutComments(strings.Split(n.Roster.Text, "\n")), "\n") + "\n"
 }
 
 // lists reports whether an address is a past, current or future member.
@@ -258,8 +210,4 @@ func (n *Network) endpointOf(address signing.Address) string {
 		}
 	}
 	return ""
-}
-
-func usagef(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", global.ErrUsage, fmt.Sprintf(format, args...))
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/org"
 )
@@ -39,9 +38,7 @@ func (n *Network) Review(before *Network, now time.Time) string {
 
 func (n *Network) describe(now time.Time) (lines []string) {
 	add := func(kind, text string) { lines = append(lines, fmt.Sprintf("%-9s %s", kind, text)) }
-	members := n.Roster.MemberLines()
-	slices.SortFunc(members, func(a, b roster.MemberLine) int { return a.Line - b.Line })
-	for _, m := range members {
+	for _, m := range n.Roster.MemberLinesInOrder() {
 		name := n.Roster.Names()[m.Address]
 		add("member", fmt.Sprintf("%s %s%s%s", m.Address, name, dated("from", m.From), dated("until", m.Until)))
 	}
@@ -106,8 +103,7 @@ func (n *Network) HasUnsafeQuorum(now time.Time) bool {
 }
 
 func (n *Network) warnings(before *Network, now time.Time) (warnings []string) {
-	periods := n.Roster.PeriodsFrom(now)
-	for _, period := range periods {
+	for _, period := range n.Roster.PeriodsFrom(now) {
 		members := len(period.Members)
 		quorum := fmt.Sprintf("the quorum is %d of %d%s", period.Quorum, members, dated("from", period.From))
 		if org.IsUnsafe(period) {
@@ -116,8 +112,7 @@ func (n *Network) warnings(before *Network, now time.Time) (warnings []string) {
 			warnings = append(warnings, quorum+", so one offline node stops all prices")
 		}
 	}
-	warnings = append(warnings, n.hostWarnings()...)
-	warnings = slices.Concat(warnings, n.config.Warnings(), n.feedsNotes)
+	warnings = slices.Concat(warnings, n.hostWarnings(), n.config.Warnings(), n.feedsNotes)
 	if n.ignoresFeeds {
 		warnings = append(warnings, "the fingerprint doesn't cover the directory's "+feedsFile+"; "+howToShareFeeds)
 	}
@@ -135,7 +130,7 @@ func (n *Network) changeWarnings(before *Network, now time.Time) (warnings []str
 	periods := before.Roster.Periods()
 	for i, period := range periods[1:] {
 		for _, a := range periods[i].Without(period.Term) {
-			if !slices.Contains(period.PresentAndComing, a) && slices.Contains(n.Active(period.From), a) {
+			if !slices.Contains(period.PresentAndComing, a) && slices.Contains(n.Roster.ActiveFrom(period.From), a) {
 				warnings = append(warnings, fmt.Sprintf("this undoes the removal of %s at %s, so that key stays valid. "+
 					"Unless all members intend that, this copy is outdated or wrong",
 					before.Roster.Names().Label(a), global.RFC3339(period.From)))
@@ -152,10 +147,9 @@ func (n *Network) changeWarnings(before *Network, now time.Time) (warnings []str
 
 // hostWarnings counts the bootstrap nodes that remain after all scheduled changes.
 func (n *Network) hostWarnings() []string {
-	periods := n.Roster.Periods()
 	leaves := func(endpoint string) bool {
 		owner := ownerOf(endpoint)
-		return n.lists(owner) && !periods[len(periods)-1].Has(owner)
+		return n.lists(owner) && !n.Roster.LastPeriod().Has(owner)
 	}
 	if len(slices.DeleteFunc(n.endpoints(), leaves)) >= 2 {
 		return nil

@@ -2,6 +2,7 @@ package consortium
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"embed"
 	"fmt"
@@ -12,13 +13,20 @@ import (
 	"slices"
 	"strings"
 	"text/template"
+	"time"
 
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/node/org/internal/envfile"
+	"github.com/gossip-price/gossip-price/node/org/internal/textfile"
 )
 
 // service is the input to the templates.
 type service struct {
 	JoinOptions
+	keyLocation
+	Address     signing.Address
 	Network     string
 	UID, GID    int    // the node runs as the user who owns the key
 	Port        string // for peers; empty if the member has no host
@@ -34,30 +42,44 @@ type service struct {
 
 var tcpPort = regexp.MustCompile(`/tcp/(\d+)`)
 
-func newService(n *Network, o JoinOptions) (*service, error) {
-	s := &service{JoinOptions: o, Network: n.Name(), UID: os.Getuid(), GID: os.Getgid()}
+func newService(ctx context.Context, n *Network, o JoinOptions, now time.Time) (*service, error) {
+	at, err := o.locateKey()
+	if err != nil {
+		return nil, err
+	}
+	key, err := o.openKey(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.Contains(n.Roster.ActiveFrom(now), key.Address()) {
+		return nil, fmt.Errorf("the key in %s (%s) is not a member of %s: send your member line to the founder or "+
+			"to any member, and ask for a new copy of the public directory",
+			cmp.Or(at.RemoteKey, at.KeyFile), key.Address(), n.Name())
+	}
+	s := &service{
+		JoinOptions: o, keyLocation: at, Address: key.Address(), Network: n.Name(), UID: os.Getuid(), GID: os.Getgid(),
+	}
 	var defaults []string
-	endpoint := withoutPeerID(n.endpointOf(o.Address))
+	endpoint := withoutPeerID(n.endpointOf(s.Address))
 	if port := tcpPort.FindStringSubmatch(endpoint); port != nil {
 		s.Port = port[1]
 		defaults = append(defaults, "GP_EXTERNALADDR="+endpoint,
 			fmt.Sprintf("GP_CONNECTIONADDR=/ip4/0.0.0.0/tcp/%s,/ip6/::/tcp/%[1]s", s.Port))
 	}
-	var err error
-	s.settings, err = parseSettings(append(defaults, o.Set...))
+	s.settings, err = envfile.ParsePlain(append(defaults, o.Set...))
 	if err == nil {
 		err = checkLocal(s.settings, n.settings)
 	}
 	if err != nil {
-		return nil, usagef("--set: %v", err)
+		return nil, global.Usagef("--set: %w", err)
 	}
-	if o.RemoteKey != "" {
-		s.settings["GP_REMOTEKEY"] = o.RemoteKey
+	if s.RemoteKey != "" {
+		s.settings["GP_REMOTEKEY"] = s.RemoteKey
 	}
 	s.Files = findFiles(s.settings)
 	s.API = cmp.Or(s.settings["GP_APIADDR"], config.Default().APIAddr)
 	if s.isPeerPort(portOf(s.API)) {
-		return nil, usagef("the API and the other members can't both use port %s; move the API, "+
+		return nil, global.Usagef("the API and the other members can't both use port %s; move the API, "+
 			"for example with --set GP_APIADDR=127.0.0.1:9100", portOf(s.API))
 	}
 	return s, nil
@@ -112,12 +134,13 @@ func checkLocal(settings, shared map[string]string) error {
 	return config.Validate(all)
 }
 
-func (s *service) composeFiles() ([]file, error) {
+func (s *service) composeFiles() ([]textfile.File, error) {
 	if s.APIPort = "9000"; s.isPeerPort(s.APIPort) {
 		s.APIPort = portOf(s.API)
 	}
 	s.API = strings.TrimPrefix(strings.Replace(s.API, "localhost:", "127.0.0.1:", 1), ":") // as Docker writes it
-	delete(s.settings, "GP_APIADDR")                                                       // the Compose file publishes the container's port at this address
+	// The Compose file publishes the container's port at this address.
+	delete(s.settings, "GP_APIADDR")
 	// The address keeps Compose from reusing the database volume of an earlier network with the same name.
 	env := map[string]string{"COMPOSE_PROJECT_NAME": s.Network + "-" + strings.ToLower(s.Address.Short()[2:])}
 	if s.Postgres = s.settings["GP_DATABASEURL"]+s.settings["GP_DATABASEURL_FILE"] == ""; s.Postgres {
@@ -134,12 +157,13 @@ func (s *service) composeFiles() ([]file, error) {
 		return nil, err
 	}
 	text, err := s.render("docker-compose.yaml")
-	return []file{
-		public("docker-compose.yaml", text), secret(".env", "# SECRET. Read by Docker Compose.\n"+formatSettings(env)),
+	return []textfile.File{
+		textfile.Public("docker-compose.yaml", text),
+		textfile.Secret(".env", "# SECRET. Read by Docker Compose.\n"+formatSettings(env)),
 	}, err
 }
 
-func (s *service) systemdFiles() ([]file, error) {
+func (s *service) systemdFiles() ([]textfile.File, error) {
 	var err error
 	if s.Binary, err = os.Executable(); err != nil {
 		return nil, fmt.Errorf("locate this program: %w", err)
@@ -161,7 +185,7 @@ func (s *service) systemdFiles() ([]file, error) {
 		s.settings["GP_KEYPASSWORD_FILE"] = s.PasswordFile
 	}
 	text, err := s.render("gossip-price.service")
-	return []file{public(UnitName(s.Network), text)}, err
+	return []textfile.File{textfile.Public(UnitName(s.Network), text)}, err
 }
 
 // UnitName returns the file name of a network's systemd unit.

@@ -46,7 +46,7 @@ func ExplainPublic(options org.ChangeOptions, changed consortium.Changed, now ti
 // writeOperatorSteps addresses all current and future members, including those of other pending changes.
 func (s *changeSteps) writeOperatorSteps(c consortium.Changed, now time.Time) {
 	var accepting, joining, leaving, dropped []string
-	before, after := c.Before.Active(now), c.After.Active(now)
+	before, after := c.Before.Roster.ActiveFrom(now), c.After.Roster.ActiveFrom(now)
 	for _, a := range after {
 		name := c.After.Roster.Names().Label(a)
 		if !slices.Contains(before, a) {

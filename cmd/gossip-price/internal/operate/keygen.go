@@ -2,7 +2,6 @@ package operate
 
 import (
 	"context"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -12,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/node/org/consortium"
 )
@@ -65,43 +65,43 @@ type keygenFlags struct {
 }
 
 // check rejects flags that don't go together. isSet is true even if the flag's value is empty.
-func (f keygenFlags) check(isSet func(flag string) bool) error {
+func (f *keygenFlags) check(isSet func(flag string) bool) error {
 	// An unset shell variable must not result in a printed key, or in a new key instead of an existing one.
 	if isSet("out") && f.out == "" || isSet("from") && f.from == "" {
-		return fmt.Errorf("%w: --out or --from is empty; want a path", global.ErrUsage)
+		return global.Usagef("--out or --from is empty; want a path")
 	}
 
 	needsLocalKey := f.out != "" || f.passwordFile != ""
-	exportsRemoteKey := isRemoteKey(f.from) && needsLocalKey
-	if isRemoteKey(f.out) || exportsRemoteKey {
-		return fmt.Errorf("%w: a remote key never leaves its KMS or HSM; create it there, and use --from "+
-			"without --out or --password-file", global.ErrUsage)
+	exportsRemoteKey := nodekey.IsRemote(f.from) && needsLocalKey
+	if nodekey.IsRemote(f.out) || exportsRemoteKey {
+		return global.Usagef("a remote key never leaves its KMS or HSM; create it there, and use --from " +
+			"without --out or --password-file")
 	}
 
 	// An unset shell variable must not result in a plaintext key.
 	printsPrivateKey := f.out == "" && f.from == ""
 	usesPassword := f.passwordFile != "" && !printsPrivateKey
 	if isSet("password-file") && !usesPassword {
-		return fmt.Errorf("%w: --password-file needs a path, and --out or --from", global.ErrUsage)
+		return global.Usagef("--password-file needs a path, and --out or --from")
 	}
 
 	copiesKey := f.out != "" && f.from != ""
 	if copiesKey && !usesPassword {
-		return fmt.Errorf("%w: --from with --out encrypts a key, so it needs --password-file", global.ErrUsage)
+		return global.Usagef("--from with --out encrypts a key, so it needs --password-file")
 	}
 
 	// Never print a private key beside a public line.
 	wantsMemberLine := f.name != "" || f.host != ""
 	canPrintMemberLine := f.name != "" && !printsPrivateKey
 	if wantsMemberLine && !canPrintMemberLine {
-		return fmt.Errorf("%w: a member line needs --name, and --out or --from", global.ErrUsage)
+		return global.Usagef("a member line needs --name, and --out or --from")
 	}
 	return nil
 }
 
 // keygen opens or generates a key, saves it if the flags say so, and prints its details.
 func keygen(ctx context.Context, env *cli.Env, f keygenFlags) error {
-	key, err := obtainKey(ctx, &f.out, &f.from, &f.passwordFile)
+	key, err := f.obtainKey(ctx)
 	if err != nil {
 		return err
 	}
@@ -120,8 +120,7 @@ func keygen(ctx context.Context, env *cli.Env, f keygenFlags) error {
 			return err
 		}
 	} else if f.from == "" {
-		secret := key.Secret()
-		info.PrivateKey = hex.EncodeToString(secret[:])
+		info.PrivateKey = fmt.Sprintf("%x", key.Secret())
 	}
 	if f.name != "" && f.host == "" {
 		fmt.Fprintln(env.Stderr, "Without --host, other members can't connect to your node, which is fine behind NAT.\n"+
@@ -154,24 +153,24 @@ func printKey(env *cli.Env, key keyInfo) error {
 
 // obtainKey parses the flags in place. It opens the key in from, or else generates one. If out is set, the password
 // applies to that file only.
-func obtainKey(ctx context.Context, out, from, password *string) (signing.Key, error) {
-	if isRemoteKey(*from) {
-		return openNodeKey(ctx, *from)
+func (f *keygenFlags) obtainKey(ctx context.Context) (signing.Key, error) {
+	if nodekey.IsRemote(f.from) {
+		return nodekey.Examine(ctx, f.from, config.Default().FetchPriceInterval)
 	}
-	err := parsePathFlags(map[string]*string{"--out": out, "--from": from, "--password-file": password})
+	err := parsePathFlags(map[string]*string{"--out": &f.out, "--from": &f.from, "--password-file": &f.passwordFile})
 	switch {
 	case err != nil:
 		return signing.Key{}, err
-	case *from == "":
+	case f.from == "":
 		return signing.GenerateKey()
-	case *out == "":
-		key, err := signing.OpenKey(ctx, *from, *password)
-		if _, statErr := os.Stat(*from); statErr != nil {
+	case f.out == "":
+		key, err := signing.OpenKey(ctx, f.from, f.passwordFile)
+		if _, statErr := os.Stat(f.from); statErr != nil {
 			err = fmt.Errorf("%w\nThe location of a key in a KMS or HSM starts with awskms://, gcpkms:// or command://", err)
 		}
 		return key, err
 	}
-	key, err := signing.OpenKey(ctx, *from, "")
+	key, err := signing.OpenKey(ctx, f.from, "")
 	if err != nil {
 		return key, fmt.Errorf("with --out, --from must be a plaintext key: %w", err)
 	}

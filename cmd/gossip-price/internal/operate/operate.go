@@ -1,9 +1,9 @@
-// Package operate implements the commands that set up and maintain a network: org, keygen, migrate and config.
+// Package operate implements the commands that set up and maintain a network: org, keygen, migrate, config and
+// compose. It may use package cli and the libraries that do the work, and itself only parses flags and prints.
 package operate
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global/input"
@@ -24,6 +24,3 @@ func parsePathFlags(flags map[string]*string) error {
 	}
 	return nil
 }
-
-// isRemoteKey reports whether a flag's value is meant as a location such as awskms://ALIAS, even an invalid one.
-func isRemoteKey(text string) bool { return strings.Contains(text, "://") }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/devnet"
@@ -27,7 +28,7 @@ func OrgCommand(env *cli.Env) *cobra.Command {
 change the members with 'org change'.`,
 		// The default error would suggest "change", which sorts first but is not where users start.
 		PreRunE: func(*cobra.Command, []string) error {
-			return fmt.Errorf("%w: missing subcommand, for example 'org new NAME'", global.ErrUsage)
+			return global.Usagef("missing subcommand, for example 'org new NAME'")
 		},
 	}
 	c.AddCommand(orgNewCommand(env), orgJoinCommand(env), orgChangeCommand(env))
@@ -85,15 +86,15 @@ The preset only writes settings to network.env, where you can edit them.`,
 		name, dir := args[0], cmp.Or(*dirFlag, args[0])
 		if slices.ContainsFunc([]string{"member", "members", "set", "feeds"}, f.Changed) {
 			if !f.Changed("member") && !f.Changed("members") {
-				return fmt.Errorf("%w: --set and --feeds need --member or --members; as a single operator, omit them "+
-					"and edit the new network.env", global.ErrUsage)
+				return global.Usagef("--set and --feeds need --member or --members; as a single operator, omit them " +
+					"and edit the new network.env")
 			}
 			if f.Changed("nodes") {
-				return fmt.Errorf("%w: --nodes can't be combined with --member or --members", global.ErrUsage)
+				return global.Usagef("--nodes can't be combined with --member or --members")
 			}
 			settings, err := config.Preset(preset)
 			if err != nil {
-				return fmt.Errorf("%w: %w", global.ErrUsage, err)
+				return global.Usagef("%w", err)
 			}
 			shared.set = append(settings, shared.set...) // the last value wins
 			return found(env, name, dir, shared, *asJSON)
@@ -119,7 +120,7 @@ type foundFlags struct {
 // found creates a network of independent parties.
 func found(env *cli.Env, name, dir string, f foundFlags, asJSON bool) error {
 	if f.membersFile != "" {
-		text, err := consortium.ReadFile(f.membersFile)
+		text, err := global.ReadFile(f.membersFile, roster.MaxFileBytes)
 		if err != nil {
 			return fmt.Errorf("read member lines: %w", err)
 		}

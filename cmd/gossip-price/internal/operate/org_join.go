@@ -3,9 +3,6 @@ package operate
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -13,11 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
-	"github.com/gossip-price/gossip-price/consensus/roster"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/devnet"
+	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/node/org/consortium"
 )
 
@@ -49,7 +45,7 @@ shows what changed, and installs the change only if you pass --accept.`,
 	}
 	var o consortium.JoinOptions
 	f := c.Flags()
-	f.StringVar(&o.KeyFile, "key", "node.key", "your `KEY`: a file, or a location such as awskms://ALIAS")
+	f.StringVar(&o.Key, "key", "node.key", "your `KEY`: a file, or a location such as awskms://ALIAS")
 	f.StringVar(&o.PasswordFile, "password-file", "", "the `FILE` that contains the password of an encrypted key")
 	f.BoolVar(&o.Systemd, "systemd", false, "write a systemd unit instead of a Compose file; it uses SQLite by default")
 	f.StringArrayVar(&o.Set, "set", nil, "add `NAME=VALUE` to your settings, such as GP_APIADDR (repeatable)")
@@ -69,25 +65,26 @@ shows what changed, and installs the change only if you pass --accept.`,
 				return fmt.Errorf("the quorum is unsafe, so nothing was installed. Ask for a higher one or, to join "+
 					"anyway, add --accept %s", n.Fingerprint())
 			}
-			return join(c.Context(), env, n, args[0], o)
+			o.PublicDir = args[0]
+			return join(c.Context(), env, n, o)
 		}
 		if slices.ContainsFunc([]string{"key", "password-file", "systemd", "set"}, f.Changed) {
-			return fmt.Errorf("%w: the node in this directory is already set up, so only --accept applies; "+
-				"to reconfigure it, edit node.env and the Compose file or unit", global.ErrUsage)
+			return global.Usagef("the node in this directory is already set up, so only --accept applies; " +
+				"to reconfigure it, edit node.env and the Compose file or unit")
 		}
 		return update(env, n, args[0], f.Changed("accept"))
 	}
 	return c
 }
 
-func join(ctx context.Context, env *cli.Env, n *consortium.Network, dir string, o consortium.JoinOptions) error {
-	key, err := openJoinKey(ctx, dir, &o)
-	if err != nil {
-		return err
+func join(ctx context.Context, env *cli.Env, n *consortium.Network, o consortium.JoinOptions) error {
+	if !nodekey.IsRemote(o.Key) {
+		if err := parsePathFlags(map[string]*string{"--key": &o.Key, "--password-file": &o.PasswordFile}); err != nil {
+			return err
+		}
 	}
-	o.Address = key.Address()
 	now := time.Now()
-	files, err := consortium.Join(n, o, now)
+	address, files, err := consortium.Join(ctx, n, o, now)
 	if err != nil {
 		return err
 	}
@@ -102,93 +99,16 @@ Created %s.
 Check that every other member has the same fingerprint. Then start your node:
 
     %s
-`, n.Roster.Names().Label(o.Address), n.Name(), n.Review(nil, now), n.LocalWarning(), strings.Join(files, ", "), start)
+`, n.Roster.Names().Label(address), n.Name(), n.Review(nil, now), n.LocalWarning(), strings.Join(files, ", "), start)
 	return err
-}
-
-// openJoinKey parses the key's flags in place, and opens the key.
-func openJoinKey(ctx context.Context, dir string, o *consortium.JoinOptions) (key signing.Key, err error) {
-	if isRemoteKey(o.KeyFile) {
-		err = parseRemoteKey(o)
-	} else {
-		err = parsePathFlags(map[string]*string{"--key": &o.KeyFile, "--password-file": &o.PasswordFile})
-	}
-	if err != nil {
-		return key, err
-	}
-	for _, path := range []string{o.KeyFile, o.PasswordFile} {
-		if info, err := os.Stat(path); path != "" && (err != nil || !info.Mode().IsRegular()) { // read at every start
-			return key, fmt.Errorf("%s is missing or not a regular file; run this command in the directory where you ran "+
-				"keygen, or check --key and --password-file. For a KMS or HSM, use --key LOCATION", roster.HideKeys(path))
-		}
-		if isInside(dir, path) || isInside(dir, ".") {
-			return key, fmt.Errorf("%s is public, so it must not contain your key or your node's files; "+
-				"run this command in your key's directory, with the public files in a subdirectory", dir)
-		}
-	}
-	if o.RemoteKey == "" {
-		return signing.OpenKey(ctx, o.KeyFile, o.PasswordFile)
-	}
-	// Test the key as the node will see it: without this shell's variables or the credentials in its home directory.
-	defer setEnviron(os.Environ())
-	setEnviron(append([]string{
-		"PATH=" + os.Getenv("PATH"), "HOME=/nonexistent",
-		"AWS_CONFIG_FILE=" + os.DevNull, "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull, // the SDK has already read HOME
-	}, o.Set...))
-	if key, err = openNodeKey(ctx, o.RemoteKey); err != nil {
-		hint := "The node doesn't inherit your shell's variables, so pass them with --set NAME=VALUE"
-		if strings.HasPrefix(o.RemoteKey, "awskms:") {
-			hint += ". It can't see ~/.aws either, so a profile needs AWS_SHARED_CREDENTIALS_FILE or AWS_CONFIG_FILE"
-		}
-		return key, fmt.Errorf("%w\n%s", err, hint)
-	}
-	return key, nil
-}
-
-func setEnviron(variables []string) {
-	os.Clearenv()
-	for _, variable := range variables {
-		name, value, _ := strings.Cut(strings.TrimSpace(variable), "=")
-		_ = os.Setenv(name, value) // consortium.Join rejects a malformed setting
-	}
-}
-
-// parseRemoteKey moves the value of --key to o.RemoteKey.
-func parseRemoteKey(o *consortium.JoinOptions) error {
-	o.RemoteKey, o.KeyFile = input.Trim(o.KeyFile), ""
-	scheme, program, err := input.RemoteKey(o.RemoteKey)
-	switch {
-	case err != nil:
-	case o.PasswordFile != "":
-		return fmt.Errorf("%w: a remote key has no password; remove --password-file", global.ErrUsage)
-	case scheme == "command" && !o.Systemd:
-		return fmt.Errorf("%w: command:// needs --systemd, because the container image has no shell", global.ErrUsage)
-	case scheme == "command":
-		o.KeyFile, err = exec.LookPath(program)
-	}
-	if err != nil {
-		return fmt.Errorf("--key: %w", err)
-	}
-	return nil
-}
-
-func isInside(dir, path string) bool {
-	dir, _ = filepath.Abs(dir) // fails only without a working directory, and then nothing can be written
-	path, _ = filepath.Abs(path)
-	relative, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(relative)
 }
 
 // update shows how n differs from the accepted network. It installs n only if the operator has accepted its
 // fingerprint, because the running node follows a new roster within seconds.
 func update(env *cli.Env, n *consortium.Network, dir string, accepted bool) error {
-	before, err := consortium.ReadAccepted()
+	before, err := consortium.ReadAccepted(n.Name())
 	if err != nil {
 		return err
-	}
-	if before.Name() != n.Name() {
-		return fmt.Errorf("the node in this directory belongs to network %s; to join %s, use another directory",
-			before.Name(), n.Name())
 	}
 	fmt.Fprintln(env.Stdout, n.Review(before, time.Now())+n.LocalWarning())
 	result := "Installed. A running node loads the roster within 10 seconds, without a restart."
