@@ -1,6 +1,6 @@
-// Package input parses user-supplied values and files. It has one parser for each kind of value, shared by
-// settings, flags, the API and file readers so that they all accept the same formats. The formats are
-// documented in docs/reference/input.md.
+// Package input owns one parser for each kind of user-supplied value, so that settings, flags, the API and file readers
+// all accept the formats in docs/reference/input.md. It may use packages global and price and check whether a path
+// exists, but no network.
 //
 // This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].

@@ -37,8 +37,12 @@ func parseInt(text string) (int, error) {
 }
 
 // Price parses a number in any format that Decimal accepts, and rounds it like price.Parse.
-func Price(text string) (price.Price, error) {
-	plain, err := Decimal(text)
+func Price(text string) (price.Price, error) { return toPrice(Decimal(text)) }
+
+// Price is like the package-level Price, for input whose decimal mark is known.
+func (m DecimalMark) Price(text string) (price.Price, error) { return toPrice(m.Decimal(text)) }
+
+func toPrice(plain string, err error) (price.Price, error) {
 	if err != nil {
 		return price.Price{}, err
 	}

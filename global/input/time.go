@@ -26,8 +26,10 @@ func (o DayOrder) Time(text string) (time.Time, error) {
 	if len(text) > maxValue {
 		return time.Time{}, malformedf(wantTime)
 	}
-	if t, ok := parseFixedLayout(text); ok {
-		return t.UTC(), nil
+	if layout := fixedLayout(text); layout != "" {
+		if t, err := time.Parse(layout, text); err == nil {
+			return t.UTC(), nil
+		}
 	}
 	whole, fraction, hasFraction := strings.Cut(text, ".")
 	if isDigits(whole) && (!hasFraction || isDigits(fraction)) {
@@ -36,18 +38,8 @@ func (o DayOrder) Time(text string) (time.Time, error) {
 	return o.parseDayAndClock(text)
 }
 
-// parseFixedLayout parses common machine-generated formats.
-func parseFixedLayout(text string) (t time.Time, ok bool) {
-	layout := fixedLayout(text)
-	if layout == "" {
-		return time.Time{}, false
-	}
-	t, err := time.Parse(layout, text)
-	return t, err == nil
-}
-
-// fixedLayout guesses the layout of text, or returns "". Trying every layout would be too slow for large
-// files.
+// fixedLayout guesses the layout of a machine-generated time, or returns "". Trying every layout would be too slow for
+// large files.
 func fixedLayout(text string) string {
 	const compact = "20060102150405"
 	switch {
