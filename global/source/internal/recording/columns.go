@@ -60,10 +60,6 @@ func openTable(file io.Reader, pair price.Pair) (*input.Table, error) {
 	}
 }
 
-func hasOptionalTimes(table *input.Table) bool {
-	return table.Separator == ',' && slices.Equal(table.Names, []string{"time", "close"})
-}
-
 // findColumns identifies the relevant columns. It fails if the price column's name appears more than once.
 func findColumns(table *input.Table, pair price.Pair) (columns, error) {
 	keys := columnKeys(table.Names, pair)
@@ -115,8 +111,7 @@ func columnKey(name string, pair price.Pair) string {
 		name = name[:i]
 	}
 	key := plainName(name)
-	_, quote := currencies(pair)
-	for _, unit := range []string{"utc", "ms", quote} {
+	for _, unit := range []string{"utc", "ms", strings.ToLower(pair.Quote())} {
 		key = strings.TrimSuffix(key, unit)
 	}
 	return key
@@ -156,6 +151,24 @@ func (c columns) extract(cells input.Row) *row {
 func (c columns) maybeSplit(cells input.Row) bool {
 	after := cells.Cells[c.price+1:]
 	return c.separator == ',' && cells.Width > len(cells.Cells) && len(after) > 0 && beginsWithDigit(after[0])
+}
+
+// rejectSplitPrices detects an unquoted price such as 3270,54 in a row whose last cell is empty, which
+// input.Table can't catch. If any such row has a price with decimals, the rows merely have a trailing comma.
+func (r *recording) rejectSplitPrices() error {
+	first := slices.IndexFunc(r.rows, func(row *row) bool { return row.maybeSplit })
+	isIntact := func(row *row) bool { return row.maybeSplit && row.hasDecimals() }
+	if first < 0 || slices.ContainsFunc(r.rows, isIntact) {
+		return nil
+	}
+	const format = "price %.60q may have been split at a comma: quote it, or remove the row's trailing comma"
+	return malformedf(r.rows[first].line, format, r.rows[first].priceText)
+}
+
+// hasDecimals reports whether the price already has decimals, in which case appending ",5" makes it invalid.
+func (r *row) hasDecimals() bool {
+	_, err := input.Comma.Decimal(trimCurrency(r.priceText) + ",5")
+	return err != nil
 }
 
 // copyCell returns a trimmed cell, copied if necessary so that it does not keep a long line in memory.

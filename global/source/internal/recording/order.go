@@ -25,16 +25,12 @@ func (r *recording) orderByTime() error {
 	if errors.Is(err, input.ErrAmbiguous) {
 		found, err = r.parseAmbiguousTimes(err)
 	}
-	if found == newestFirst {
-		slices.Reverse(r.rows) // unlike sorting, this also reverses rows with the same time
-	}
-	if r.timesAreOptional {
-		return nil
-	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
-	}
-	if found == unordered {
+	case found == newestFirst:
+		slices.Reverse(r.rows) // unlike sorting, this also reverses rows with the same time
+	case found == unordered:
 		slices.SortFunc(r.rows, func(a, b *row) int { return cmp.Or(compareTimes(a, b), a.line-b.line) })
 	}
 	return r.rejectMixedPairs()
@@ -84,10 +80,7 @@ func (r *recording) parseAmbiguousTimes(ambiguousErr error) (direction, error) {
 func (r *recording) rejectMixedPairs() error {
 	for i, b := range r.rows[1:] {
 		a := r.rows[i]
-		if a.unixMicro != b.unixMicro {
-			continue
-		}
-		if isBelowHalf(a, b) || isBelowHalf(b, a) {
+		if a.unixMicro == b.unixMicro && (isBelowHalf(a, b) || isBelowHalf(b, a)) {
 			const format = `prices %s and %s (line %d) have the same time: ` +
 				`if a column identifies the pair, name that column "pair"`
 			return malformedf(b.line, format, b.price, a.price, a.line)

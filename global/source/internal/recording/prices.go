@@ -2,7 +2,6 @@ package recording
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"unicode"
 
@@ -10,82 +9,54 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// parsePrices parses all prices using the same decimal mark.
+// parsePrices sets the price of each row. A file has one decimal mark, so it is read once with each. The reading that
+// gets further is the right one, and if it fails too, its error names the faulty row.
 func (r *recording) parsePrices() error {
-	if err := r.rejectSplitPrices(); err != nil {
-		return err
+	prices, err := r.readPrices(input.Point)
+	byComma, commaErr := r.readPrices(input.Comma)
+	switch {
+	case len(byComma) > len(prices):
+		prices, err = byComma, commaErr
+	case err == nil && commaErr == nil:
+		err = r.rejectAmbiguousPrices(prices, byComma)
 	}
-	mark, err := r.findDecimalMark()
-	if err != nil {
-		return err
+	for i, p := range prices {
+		r.rows[i].price = p
 	}
-	for _, row := range r.rows {
-		row.price, err = parsePrice(row.priceText, mark)
-		if err != nil {
-			return fmt.Errorf("line %d: price %.60q: %w; fix or remove the row", row.line, row.priceText, err)
-		}
-	}
-	return nil
+	return err
 }
 
-func parsePrice(text string, mark input.DecimalMark) (price.Price, error) {
-	plain, err := mark.Decimal(trimCurrency(text))
-	if err != nil {
-		return price.Price{}, err
+// readPrices returns the prices up to the first one that is invalid with a decimal mark.
+func (r *recording) readPrices(mark input.DecimalMark) (prices []price.Price, _ error) {
+	for _, row := range r.rows {
+		p, err := mark.Price(trimCurrency(row.priceText))
+		if err != nil {
+			return prices, fmt.Errorf("line %d: price %.60q: %w; fix or remove the row", row.line, row.priceText, err)
+		}
+		prices = append(prices, p)
 	}
-	return input.Price(plain)
+	return prices, nil
 }
 
 func trimCurrency(text string) string {
 	return strings.TrimFunc(text, func(c rune) bool { return unicode.Is(unicode.Sc, c) })
 }
 
-// rejectSplitPrices detects an unquoted price such as 3270,54 in a row whose last cell is empty, which
-// input.Table can't catch. If any such row has a price with decimals, the rows merely have a trailing comma.
-func (r *recording) rejectSplitPrices() error {
-	first := slices.IndexFunc(r.rows, func(row *row) bool { return row.maybeSplit })
-	isIntact := func(row *row) bool { return row.maybeSplit && row.hasDecimals() }
-	if first < 0 || slices.ContainsFunc(r.rows, isIntact) {
-		return nil
-	}
-	const format = "price %.60q may have been split at a comma: quote it, or remove the row's trailing comma"
-	return malformedf(r.rows[first].line, format, r.rows[first].priceText)
-}
-
-// hasDecimals reports whether the price already has decimals, in which case appending ",5" makes it invalid.
-func (r *row) hasDecimals() bool {
-	_, err := input.Comma.Decimal(trimCurrency(r.priceText) + ",5")
-	return err != nil
-}
-
-// findDecimalMark infers the decimal mark from the first price that is valid with only one of the two marks.
-func (r *recording) findDecimalMark() (input.DecimalMark, error) {
-	var ambiguousErr error
-	for _, row := range r.rows {
-		byPoint, fitsPoint := row.number(input.Point)
-		byComma, fitsComma := row.number(input.Comma)
-		switch {
-		case !fitsComma:
-			return input.Point, nil
-		case !fitsPoint:
-			return input.Comma, nil
-		case ambiguousErr == nil && byPoint != byComma && r.mayHaveDecimalComma(row):
+// rejectAmbiguousPrices checks a file that is valid with both marks, such as one with only 2.100 and 999. The point
+// applies, unless the readings differ in a row that may have a decimal comma.
+func (r *recording) rejectAmbiguousPrices(byPoint, byComma []price.Price) error {
+	for i, row := range r.rows {
+		if byPoint[i] != byComma[i] && r.mayHaveDecimalComma(row) {
 			const format = "price %q could mean %s or %s: write the prices with two or four decimals"
-			ambiguousErr = malformedf(row.line, format, row.priceText, byPoint, byComma)
+			return malformedf(row.line, format, row.priceText, byPoint[i], byComma[i])
 		}
 	}
-	return input.Point, ambiguousErr
-}
-
-// number returns the row's price in canonical form, if it is valid with the given decimal mark.
-func (r *row) number(mark input.DecimalMark) (plain string, fits bool) {
-	plain, err := mark.Decimal(trimCurrency(r.priceText))
-	return plain, err == nil
+	return nil
 }
 
 // mayHaveDecimalComma reports whether a row may come from a locale that writes 3270 as 3.270. Spreadsheets in
 // those locales separate cells with semicolons or tabs, and often write dates as 04.11.2025.
 func (r *recording) mayHaveDecimalComma(row *row) bool {
-	hasDottedDay := strings.Count(row.timeText, ".") > 1 && !r.timesAreOptional
+	hasDottedDay := strings.Count(row.timeText, ".") > 1
 	return r.separator == ';' || r.separator == '\t' || hasDottedDay || strings.Contains(row.priceText, ",")
 }

@@ -1,5 +1,5 @@
-// Package recording reads recorded prices from CSV files exported by exchanges, data vendors and
-// spreadsheets.
+// Package recording owns the reading of recorded prices from CSV files, as exchanges, data vendors and spreadsheets
+// export them. It may use package input, but no network or disk.
 //
 // The decimal mark and the order of day and month apply to a whole file, so all cells are collected before
 // any are parsed. This also lets a file with too many rows fail quickly.
@@ -29,11 +29,6 @@ type recording struct {
 	pair      price.Pair
 	separator rune
 	rows      []*row
-
-	// timesAreOptional is true if the header is exactly time,close. People write such files by hand as test
-	// scripts, with counters or labels instead of times. If the times have no clear order, the rows play in
-	// file order.
-	timesAreOptional bool
 }
 
 // row holds the relevant cells of a row, and later their parsed values.
@@ -59,13 +54,8 @@ func Read(file io.Reader, pair price.Pair) ([]price.Price, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &recording{
-		pair:             pair,
-		separator:        table.Separator,
-		rows:             rows,
-		timesAreOptional: hasOptionalTimes(table),
-	}
-	for _, step := range []func() error{r.dropUntimedRows, r.selectPair, r.parsePrices, r.orderByTime} {
+	r := &recording{pair: pair, separator: table.Separator, rows: rows}
+	for _, step := range []func() error{r.dropUntimedRows, r.selectPair, r.rejectSplitPrices, r.parsePrices, r.orderByTime} {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -105,7 +95,8 @@ func malformedf(line int, format string, args ...any) error {
 	return fmt.Errorf("line %d: %w: %s", line, global.ErrMalformed, fmt.Sprintf(format, args...))
 }
 
-// selectPair keeps only the rows for the recording's pair, if the rows have symbols.
+// selectPair keeps only the rows for the recording's pair, if the rows have symbols. Case and punctuation
+// are ignored, so ETH-USD matches ethusd.
 func (r *recording) selectPair() error {
 	if !slices.ContainsFunc(r.rows, func(row *row) bool { return row.symbol != "" }) {
 		return nil
@@ -115,49 +106,13 @@ func (r *recording) selectPair() error {
 			return malformedf(row.line, "missing pair: fill it in or remove the column")
 		}
 	}
-	symbol, err := r.findSymbol()
-	if err != nil {
-		return err
-	}
+	first, symbol := r.rows[0], plainName(string(r.pair))
 	r.rows = slices.DeleteFunc(r.rows, func(row *row) bool { return plainName(row.symbol) != symbol })
-	return nil
-}
-
-// findSymbol returns the plainName that the file uses for the pair: an exact match, or else the only similar
-// symbol.
-func (r *recording) findSymbol() (string, error) {
-	own := plainName(string(r.pair))
-	if slices.ContainsFunc(r.rows, func(row *row) bool { return plainName(row.symbol) == own }) {
-		return own, nil
-	}
-	first := slices.IndexFunc(r.rows, r.resemblesPair)
-	if first < 0 {
+	if len(r.rows) == 0 {
 		const format = "found %.40q but no rows for %s: choose a pair that is in the file, or remove the pair column"
-		return "", malformedf(r.rows[0].line, format, r.rows[0].symbol, r.pair)
+		return malformedf(first.line, format, first.symbol, r.pair)
 	}
-	symbol := plainName(r.rows[first].symbol)
-	for _, row := range r.rows {
-		if plainName(row.symbol) != symbol && r.resemblesPair(row) {
-			const format = "both %.40q and %.40q could mean %s: keep the rows of only one"
-			return "", malformedf(row.line, format, r.rows[first].symbol, row.symbol, r.pair)
-		}
-	}
-	return symbol, nil
-}
-
-// resemblesPair matches symbols such as ETH, ETHUSDT, XETHZUSD and X:ETHUSD to ETH-USD. It treats XBT as BTC.
-func (r *recording) resemblesPair(row *row) bool {
-	base, quote := currencies(r.pair)
-	symbol := strings.ReplaceAll(plainName(row.symbol), "xbt", "btc")
-	_, after, hasBase := strings.Cut(symbol, base)
-	hasBoth := hasBase && strings.HasPrefix(strings.TrimLeft(after, "xz"), quote)
-	return symbol == base || hasBoth
-}
-
-// currencies returns the base and quote of a pair in lower case.
-func currencies(pair price.Pair) (base, quote string) {
-	base, quote, _ = strings.Cut(strings.ToLower(string(pair)), "-")
-	return base, quote
+	return nil
 }
 
 const maxTotals = 5 // summary rows allowed at the end; more are probably prices with missing times
@@ -169,32 +124,18 @@ func (r *recording) dropUntimedRows() error {
 		return fmt.Errorf("%w: file has only a header: want 1 to %d rows", global.ErrMalformed, maxRows)
 	}
 	if !slices.ContainsFunc(r.rows, (*row).looksTimed) {
-		return nil // orderByTime decides whether labels are allowed instead of times
+		return nil // orderByTime explains what is wrong with the first time
 	}
 	r.rows = slices.DeleteFunc(r.rows, (*row).isComment)
 	end := slices.IndexFunc(r.rows, func(row *row) bool { return !row.looksTimed() })
 	if end < 0 {
 		return nil
 	}
-	isScript := r.timesAreOptional && !slices.ContainsFunc(r.rows, (*row).hasReadableTime)
-	isBelow := len(r.rows)-end <= maxTotals && !slices.ContainsFunc(r.rows[end:], (*row).looksTimed)
-	mayBeTotal := !isScript || r.rows[end].isTotal()
-	switch {
-	case isBelow && mayBeTotal:
-		r.rows = r.rows[:end]
-		return nil
-	case isScript:
-		return nil
-	default:
-		row := r.rows[end]
-		return malformedf(row.line, "%.40q is not a time: add a time or remove the row", row.timeText)
+	if rest := r.rows[end:]; len(rest) > maxTotals || slices.ContainsFunc(rest, (*row).looksTimed) {
+		return malformedf(rest[0].line, "%.40q is not a time: add a time or remove the row", rest[0].timeText)
 	}
-}
-
-// isTotal distinguishes a summary row from the last step of a script, such as "crash".
-func (r *row) isTotal() bool {
-	label := strings.ToLower(r.timeText)
-	return strings.Contains(label, "total") || strings.HasPrefix(label, "sum")
+	r.rows = r.rows[:end]
+	return nil
 }
 
 // isComment reports whether a row has neither a time nor a number, such as a comment, units or a repeated
@@ -209,8 +150,11 @@ func (r *row) isComment() bool {
 
 // looksTimed reports whether a row appears to have a time, even if it is a counter or has a typo.
 func (r *row) looksTimed() bool {
-	isNumeric := beginsWithDigit(strings.TrimLeft(r.timeText, "+-'"))
-	return isNumeric || beginsWithMonth(r.timeText) || r.hasReadableTime()
+	if beginsWithDigit(strings.TrimLeft(r.timeText, "+-'")) || beginsWithMonth(r.timeText) {
+		return true
+	}
+	_, err := input.Time(r.timeText)
+	return err == nil
 }
 
 // beginsWithMonth accepts "Feb 30", but not "Feb total".
@@ -218,14 +162,4 @@ func beginsWithMonth(text string) bool {
 	word, rest, _ := strings.Cut(text, " ")
 	_, err := time.Parse("Jan", word[:min(len(word), len("Jan"))])
 	return err == nil && beginsWithDigit(rest)
-}
-
-// hasReadableTime reports whether the row's time can be parsed. It excludes 0, which is more likely a counter
-// than 1970.
-func (r *row) hasReadableTime() bool {
-	t, err := input.Time(r.timeText)
-	if err != nil {
-		return errors.Is(err, input.ErrAmbiguous)
-	}
-	return t.Unix() != 0
 }

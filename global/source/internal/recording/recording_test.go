@@ -56,7 +56,6 @@ func TestReadSkipsTotalsCommentsAndFooters(t *testing.T) {
 	t.Parallel()
 	expect(t, "5 6",
 		"time,close\n@2,6\n@1,5\nTotal 2026,11\n,5.5\nSource: a, b, c",
-		"time,close\n1,5\n2,6\nTotal,11",
 		"time,close\nUTC,USD\n@1,5\n# joined\ntime,close\n@2,6",
 		" time | price\n------+------\n @1 | 5\n @2 | 6\n(2 rows)",
 	)
@@ -66,9 +65,7 @@ func TestReadSelectsTheRowsOfThePair(t *testing.T) {
 	t.Parallel()
 	expect(t, "5 6",
 		"time,pair,price\n@1,ETH-USDT,4\n@1,ETH-USD,5\n@2,BTC-USD,\n@2,eth/usd,6\nTotal,,15",
-		"time,symbol,price\n@1,ETHUSDT,5\n@1,ETHBTC,1\n@1,ETHFIUSDT,2\n@2,ETHUSDT,6",
-		"time,ticker,price\n@1,XETHZUSD,5\n@2,XETHZUSD,6",
-		"time,coin,price\n@1,ETH,5\n@1,BTC,90\n@2,ETH,6",
+		"time,symbol,price\n@1,ETHUSD,5\n@1,ETHBTC,1\n@1,ETHFIUSD,2\n@2,ETHUSD,6",
 	)
 }
 
@@ -76,31 +73,11 @@ func TestReadSortsRowsByTime(t *testing.T) {
 	t.Parallel()
 	expect(t, "5 6 7",
 		"date,price\n@2,6\n@1,5\n@3,7",
+		"time,close\n@2,6\n@1,5\n@3,7",
 		"date,price\n@2,7\n@1,6\n@1,5",
 		"date,price\n01/02/2026,7\n13/01/2026,6\n02/01/2026,5",
 		"date,price\n01/02/26,5\n01/13/26,6\n02/01/26,7",
 	)
-}
-
-func TestOptionalTimesPlayInFileOrder(t *testing.T) {
-	t.Parallel()
-	for _, times := range [][]any{
-		{1, 2, 3},
-		{2, 1, 0},
-		{1, 0, -1},
-		{0, "x", 2},
-		{1, 2, "crash"},
-		{"", "", ""},
-		{"calm", "crash", "day 2"},
-		{"23:59", "00:00", "00:01"},
-		{"@2", "@1", "@3"},
-		{"@1", "@1", "@1"},
-		{"@1 00:58", "@1 00:59", "@1 00:60"},
-		{"03/01/2026", "02/02/2026", "01/03/2026"},
-		{"Feb 27 2026", "Feb 28 2026", "Feb 29 2026"},
-	} {
-		expect(t, "1.001 50 7", fmt.Sprintf("time,close\n%v,1.001\n%v,50\n%v,7\n", times...))
-	}
 }
 
 func TestReadInfersTheDecimalMark(t *testing.T) {
@@ -141,7 +118,11 @@ func TestReadRejectsMalformedOrAmbiguousFiles(t *testing.T) {
 		{"date,close\n01/02/2026,5\n13/02/2026,6\n02/14/2026,7", "with the day first, line 4"},
 		{"date,close\n26-01-30,5\n26-01-31,6\n26-02-01,7", "a two-digit year"},
 		{"time,pair,close\n@1,BTC-USD,90", "no rows for ETH-USD"},
-		{"time,pair,close\n@1,ETHUSDT,5\n@1,ETHUSDC,6", `both "ETHUSDT" and "ETHUSDC"`},
+		{"time,pair,close\n@1,ETHUSDT,5\n@1,ETHUSDC,6", `found "ETHUSDT" but no rows for ETH-USD`},
+		{"time,coin,price\n@1,ETH,5\n@1,BTC,90", `found "ETH" but no rows for ETH-USD`},
+		{"time,close\n1,5\n2,6\nTotal,11", `line 2: time "1": too small`},
+		{"time,close\ncalm,5\ncrash,1", `line 2: time "calm": want a time`},
+		{"time,close\n23:59,5\n00:00,6", "missing date"},
 		{"time,pair,close\n@1,ETH-USD,5\n@2,,6", "missing pair"},
 		{"time,what,close\n@1,ether,5\n@1,bitcoin,90", `name that column "pair"`},
 		{"time,close\n" + strings.Repeat("x,1\n", 1_000_001), "line 1000002: malformed: file is too long: want at most 1000000"},
