@@ -36,8 +36,6 @@ type Exchange struct {
 	// unknownText is set if the exchange also reports an unlisted pair in plain text, with status 404. The text follows
 	// the pair's name, and must be too specific to appear in a proxy's error page.
 	unknownText string
-	// isUnknownEmpty is true if Unknown is merely a success without data. From the bulk call, that is an empty list.
-	isUnknownEmpty bool
 	// fallsBackToAll is true if the exchange responds to an unlisted pair as it does to the bulk call.
 	fallsBackToAll bool
 	// selection is set if the bulk call can be limited to some pairs.
@@ -58,9 +56,14 @@ type Call struct {
 	//	{INVERSE}     the price of one unit of the quote currency in the base currency
 	//	{TIME}        a Unix timestamp in seconds or milliseconds
 	//
-	// An array that holds one object or array matches any array that contains a matching element. Other arrays
-	// match by position, and null matches anything. The key "*" matches the only member of an object. An array
-	// element may identify its pair in at most one member, or in its first position.
+	// Within any number of enclosing objects, it has the markets in one of these shapes:
+	//
+	//	[MARKET]                     an array; each market has its name in one member, or in its first position
+	//	{"{BASE}/{QUOTE}":MARKET}    an object whose keys are the markets' names
+	//	{"*":MARKET}                 an object whose only member is the requested market
+	//	MARKET                       the requested market, with or without its name
+	//
+	// Within a market, arrays match by position, and null matches anything.
 	Answer string
 }
 
@@ -242,12 +245,11 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			},
 		},
 		{
-			Name:           "kucoin",
-			Address:        "https://api.kucoin.com",
-			Quotes:         cryptoQuotes,
-			Names:          map[string]string{"ALT": "KALT"}, // its ALT is AptosLaunch, not AltLayer
-			Unknown:        "200000.*null",
-			isUnknownEmpty: true,
+			Name:    "kucoin",
+			Address: "https://api.kucoin.com",
+			Quotes:  cryptoQuotes,
+			Names:   map[string]string{"ALT": "KALT"}, // its ALT is AptosLaunch, not AltLayer
+			Unknown: "200000.*null",
 			One: Call{
 				Get:    "/api/v1/market/orderbook/level1?symbol={BASE}-{QUOTE}",
 				Answer: `{"data":{"bestBid":"{BID}","bestAsk":"{ASK}","time":"{TIME}"}}`,

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,10 +12,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/source/internal/rules"
 )
 
-const (
-	maxList       = 10_000 // array elements searched for a pair
-	inverseDigits = 10     // significant digits of an inverted rate; further digits are inexact
-)
+// inverseDigits is the number of significant digits of an inverted rate. Further digits are inexact.
+const inverseDigits = 10
 
 var errNoOrders error = &requestError{
 	error: errors.New("the market has no usable bid or ask"),
@@ -39,6 +35,71 @@ func decodeJSON(text []byte) any {
 	return value
 }
 
+// captures holds what a response has in place of a pattern's placeholders. A price is "" if it is null.
+type captures struct {
+	bid, ask, time    string
+	hasAsk, isInverse bool // without {ASK}, bid is a single rate, which may be an {INVERSE}
+	lacksPrice        bool // a price is missing, or is neither text, a number nor null
+	lacksTime         bool // the time is missing, or is neither text nor a number
+}
+
+// missing stands for a member or an element that a response doesn't have. Unlike null, it isn't an empty price.
+type missing struct{}
+
+// capture follows a pattern through a value, and stores what it finds at the placeholders.
+func (c *captures) capture(pattern, value any) {
+	switch pattern := pattern.(type) {
+	case string:
+		c.set(pattern, value)
+	case map[string]any:
+		object, _ := value.(map[string]any)
+		for key, member := range pattern {
+			if found, ok := object[key]; ok {
+				c.capture(member, found)
+			} else {
+				c.capture(member, missing{})
+			}
+		}
+	case []any:
+		array, isArray := value.([]any)
+		if isEmpty := len(array) == 0 && (isArray || value == nil); isEmpty && len(pattern) == 1 {
+			array = []any{nil} // a side of a book, without orders
+		}
+		for i, element := range pattern {
+			if i < len(array) {
+				c.capture(element, array[i])
+			} else {
+				c.capture(element, missing{})
+			}
+		}
+	}
+}
+
+func (c *captures) set(placeholder string, value any) {
+	text, isText := value.(string)
+	if number, ok := value.(json.Number); ok {
+		text, isText = number.String(), true
+	}
+	switch placeholder {
+	case "{BID}", "{INVERSE}":
+		c.bid, c.isInverse = text, placeholder == "{INVERSE}"
+	case "{ASK}":
+		c.ask, c.hasAsk = text, true
+	case "{TIME}":
+		c.time, c.lacksTime = text, !isText
+		return
+	default: // the market's name
+		return
+	}
+	c.lacksPrice = c.lacksPrice || !isText && value != nil
+}
+
+// hasOrders reports whether no price is missing, null, empty or zero.
+func (c captures) hasOrders() bool {
+	isZero := func(text string) bool { return strings.Trim(text, "0.") == "" }
+	return !isZero(c.bid) && (!c.hasAsk || !isZero(c.ask))
+}
+
 // result returns the midpoint of bid and ask as the price, unless they are stale, crossed or too far apart. If
 // they are those of the opposite market, it inverts them.
 func (c captures) result(now time.Time, limit time.Duration, isReversed bool) rules.Result {
@@ -49,10 +110,8 @@ func (c captures) result(now time.Time, limit time.Duration, isReversed bool) ru
 	if err != nil {
 		return rules.Failed(newRequestError(CauseMalformed, "%w", err))
 	}
-	if text := c["{TIME}"]; text != "" {
-		if at := parseUnixTime(text); now.Sub(at) > limit {
-			return rules.Failed(newRequestError(CauseMalformed, "stale price from %s", at.UTC()))
-		}
+	if c.time != "" && now.Sub(parseUnixTime(c.time)) > limit {
+		return rules.Failed(newRequestError(CauseMalformed, "stale price from %s", parseUnixTime(c.time).UTC()))
 	}
 	mid := bid.Middle(ask)
 	if isReversed {
@@ -61,29 +120,16 @@ func (c captures) result(now time.Time, limit time.Duration, isReversed bool) ru
 	return resultOfBook(bid, ask, mid)
 }
 
-// hasOrders reports whether no captured price is null, empty or zero.
-func (c captures) hasOrders() bool {
-	for _, name := range []string{"{BID}", "{ASK}", "{INVERSE}"} {
-		if text, ok := c[name]; ok && strings.Trim(text, "0.") == "" {
-			return false
-		}
-	}
-	return true
-}
-
 // bidAndAsk returns the captured bid and ask. If the exchange has only a single rate, both are that rate.
 func (c captures) bidAndAsk() (bid, ask price.Price, err error) {
-	if text := c["{INVERSE}"]; text != "" {
-		rate, err := parsePrice(text)
-		inverse := rate.Inverse(inverseDigits)
-		return inverse, inverse, err
+	bid, err = parsePrice(c.bid)
+	if c.isInverse {
+		bid = bid.Inverse(inverseDigits)
 	}
-	bid, err = parsePrice(c["{BID}"])
-	askText, hasAsk := c["{ASK}"]
-	if err != nil || !hasAsk {
+	if err != nil || !c.hasAsk {
 		return bid, bid, err
 	}
-	ask, err = parsePrice(askText)
+	ask, err = parsePrice(c.ask)
 	return bid, ask, err
 }
 
@@ -96,165 +142,6 @@ func parseUnixTime(text string) time.Time {
 	}
 	return time.UnixMilli(number)
 }
-
-// captures maps a pattern's placeholders, such as {BID}, to their values in a response.
-type captures map[string]string
-
-// matcher looks up pairs in a response, following the rules of Call.Answer.
-type matcher struct {
-	pattern  any
-	response any
-	// indexes caches the elements of each searched array by pair name. Arrays are keyed by the address of
-	// their first element.
-	indexes map[*any]map[string][]any
-
-	pair  *ticker // the pair being matched; if nil, any market matches
-	found captures
-}
-
-func newMatcher(call Call, response any) *matcher {
-	return &matcher{
-		pattern:  decodeJSON([]byte(call.Answer)),
-		response: response,
-		indexes:  map[*any]map[string][]any{},
-		found:    captures{},
-	}
-}
-
-// find returns the values for a pair, if the response contains it. The next call overwrites the result.
-func (m *matcher) find(pair *ticker) (found captures, ok bool) {
-	m.pair = pair
-	clear(m.found)
-	return m.found, m.match(m.pattern, m.response)
-}
-
-// match reports whether a JSON value matches the pattern, and stores the captured values in m.found.
-func (m *matcher) match(pattern, value any) bool {
-	switch pattern := pattern.(type) {
-	case string:
-		return m.matchText(pattern, value)
-	case map[string]any:
-		object, _ := value.(map[string]any)
-		return m.matchObject(pattern, object)
-	case []any:
-		list, isList := value.([]any)
-		if first, _ := pattern[0].(string); len(pattern) == 1 && isCapture(first) { // a side of a book: price, size
-			if len(list) == 0 {
-				return (isList || value == nil) && m.matchText(first, nil)
-			}
-			return m.matchText(first, list[0])
-		}
-		return m.matchList(pattern, list)
-	}
-	return true
-}
-
-func (m *matcher) matchText(pattern string, value any) bool {
-	if m.pair == nil && (pattern == "{TIME}" || namesPair(pattern)) {
-		return true
-	}
-	if !isCapture(pattern) {
-		text, isString := value.(string)
-		return isString && text == m.pair.fill(pattern)
-	}
-	switch value := value.(type) {
-	case string:
-		m.found[pattern] = value
-	case json.Number:
-		m.found[pattern] = value.String()
-	case nil: // a market without orders
-		m.found[pattern] = ""
-		return pattern != "{TIME}"
-	default:
-		return false
-	}
-	return true
-}
-
-func isCapture(pattern string) bool {
-	return pattern == "{BID}" || pattern == "{ASK}" || pattern == "{INVERSE}" || pattern == "{TIME}"
-}
-
-// missing stands for a member that an object doesn't have. Unlike null, it doesn't match a price.
-type missing struct{}
-
-func (m *matcher) matchObject(pattern, object map[string]any) bool {
-	for name, member := range pattern {
-		if name == "*" && len(object) == 1 {
-			name = slices.Collect(maps.Keys(object))[0]
-		} else {
-			name = m.pair.fill(name)
-		}
-		value, ok := object[name]
-		if !ok {
-			value = missing{}
-		}
-		if !m.match(member, value) {
-			return false
-		}
-	}
-	return true
-}
-
-func (m *matcher) matchList(pattern, list []any) bool {
-	if len(list) < len(pattern) {
-		return false
-	}
-	if len(pattern) == 1 {
-		searched := m.candidates(pattern[0], list[:min(len(list), maxList)])
-		return slices.ContainsFunc(searched, func(element any) bool { return m.match(pattern[0], element) })
-	}
-	for i := range pattern {
-		if !m.match(pattern[i], list[i]) {
-			return false
-		}
-	}
-	return true
-}
-
-// candidates returns the elements of list that may match the pattern. Without an index, 1,000 pairs would
-// need half a million match attempts.
-func (m *matcher) candidates(pattern any, list []any) []any {
-	wanted, _ := pairName(pattern, nil)
-	if wanted == "" || len(list) == 1 {
-		return list
-	}
-	index := m.indexes[&list[0]]
-	if index == nil {
-		index = make(map[string][]any, len(list))
-		for _, element := range list {
-			_, name := pairName(pattern, element)
-			index[name] = append(index[name], element)
-		}
-		m.indexes[&list[0]] = index
-	}
-	return index[m.pair.fill(wanted)]
-}
-
-// pairName returns the template in pattern that identifies the pair, and the corresponding string in value.
-// Both are empty if the pattern has no such template.
-func pairName(pattern, value any) (wanted, name string) {
-	switch pattern := pattern.(type) {
-	case map[string]any:
-		object, _ := value.(map[string]any)
-		for key, member := range pattern {
-			if text, _ := member.(string); namesPair(text) {
-				name, _ = object[key].(string)
-				return text, name
-			}
-		}
-	case []any: // the name comes first
-		if text, _ := pattern[0].(string); namesPair(text) {
-			if list, _ := value.([]any); len(list) > 0 {
-				name, _ = list[0].(string)
-			}
-			return text, name
-		}
-	}
-	return "", ""
-}
-
-func namesPair(pattern string) bool { return strings.Contains(pattern, "{") && !isCapture(pattern) }
 
 // resultOfBook returns mid as the price, unless the book is crossed or wide. It must be the last check of a price,
 // because the rules assume that a wide book is otherwise valid.
