@@ -4,11 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"math/big"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
@@ -146,11 +147,8 @@ func decodeWords(output []byte) (words []any, _ *requestError) {
 		return nil, newRequestError(CauseMalformed, "the call returned %d bytes: want whole ABI words", len(output))
 	}
 	for word := range slices.Chunk(output, feeds.WordSize) {
-		n := new(big.Int).SetBytes(word)
-		if word[0] >= 0x80 { // two's complement
-			n.Sub(n, new(big.Int).Lsh(big.NewInt(1), 8*feeds.WordSize))
-		}
-		words = append(words, json.Number(n.String()))
+		n, _ := abi.ReadInteger(abi.Type{T: abi.IntTy, Size: 8 * feeds.WordSize}, word) // any word is an int256
+		words = append(words, json.Number(fmt.Sprint(n)))
 	}
 	return words, nil
 }

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"math/big"
 	"slices"
+	"strings"
 
+	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 )
@@ -19,17 +21,14 @@ var ErrReverted = errors.New("the call reverted")
 
 // result is the outcome of a call. If it has no words and hasn't reverted, the address has no contract.
 type result struct {
-	words    []*big.Int // unsigned
+	output   []byte
+	words    []*big.Int // of output, unsigned
 	reverted bool
 }
 
-// do calls a function whose arguments are the given words.
-func (call Caller) do(contract common.Address, signature string, args ...*big.Int) (r result, _ error) {
-	calldata := crypto.Keccak256([]byte(signature))[:4]
-	for _, arg := range args {
-		calldata = append(calldata, common.BigToHash(arg).Bytes()...)
-	}
-	output, err := call(contract, calldata)
+// do calls a function with arguments that are already encoded.
+func (call Caller) do(contract common.Address, signature string, arguments ...byte) (r result, _ error) {
+	output, err := call(contract, append(crypto.Keccak256([]byte(signature))[:4], arguments...))
 	switch {
 	case errors.Is(err, ErrReverted):
 		return result{reverted: true}, nil
@@ -38,32 +37,26 @@ func (call Caller) do(contract common.Address, signature string, args ...*big.In
 	case len(output)%wordSize != 0:
 		return r, invalidResult(signature)
 	}
+	r.output = output
 	for word := range slices.Chunk(output, wordSize) {
 		r.words = append(r.words, new(big.Int).SetBytes(word))
 	}
 	return r, nil
 }
 
-// encodeArray returns the words of a function's only argument, if that is an array: its offset, length and items.
-func encodeArray(items ...int64) []*big.Int {
-	words := []*big.Int{big.NewInt(wordSize), big.NewInt(int64(len(items)))}
-	for _, item := range items {
-		words = append(words, big.NewInt(item))
-	}
-	return words
-}
+// poolABI describes observe, the only function whose arguments and result aren't single words.
+var poolABI, _ = abi.JSON(strings.NewReader(`[{"type": "function", "name": "observe", "inputs": [{"type": "uint32[]"}],
+	"outputs": [{"name": "ticks", "type": "int56[]"}, {"name": "liquidities", "type": "uint160[]"}]}]`)) // never fails
 
-// decodeObservations decodes the result of observe for three times. It has two offsets, followed by an array of tick
-// sums and an array of liquidity sums, each of which starts with its length.
-func decodeObservations(words []*big.Int) (observations [3]observation, ok bool) {
-	const n = len(observations)
-	if len(words) != 2+2*(1+n) {
+// decodeObservations decodes the result of observe for three times.
+func decodeObservations(output []byte) (observations [3]observation, ok bool) {
+	var sums struct{ Ticks, Liquidities []*big.Int }
+	err := poolABI.UnpackIntoInterface(&sums, "observe", output)
+	if err != nil || len(sums.Ticks) != len(observations) || len(sums.Liquidities) != len(observations) {
 		return observations, false
 	}
-	ticks, liquidities := words[2:][:1+n], words[3+n:]
 	for i := range observations {
-		observations[i] = observation{tickSum: ticks[1+i], liquiditySum: liquidities[1+i]}
+		observations[i] = observation{tickSum: sums.Ticks[i], liquiditySum: sums.Liquidities[i]}
 	}
-	length := big.NewInt(int64(n))
-	return observations, ticks[0].Cmp(length) == 0 && liquidities[0].Cmp(length) == 0
+	return observations, true
 }

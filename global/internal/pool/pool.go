@@ -1,5 +1,5 @@
-// Package pool reads the time-weighted average price of a Uniswap v3 pool, or of any pool with the same observe
-// function. It does no I/O: package source passes in a function that calls the chain.
+// Package pool owns the time-weighted average price of a Uniswap v3 pool, or of any pool with the same observe
+// function. It may use go-ethereum's ABI encoding, but no I/O: package source passes in a function that calls the chain.
 //
 // One trade can move a pool's spot price to any value, but it moves the average only for as long as nobody trades
 // back. So the average is worth something only while the pool has liquidity, and Read gives no price otherwise.
@@ -67,9 +67,11 @@ func (p *Pool) readState(call Caller) (*state, error) {
 		calls                          sync.WaitGroup
 	)
 	seconds := int64(p.Window / time.Second)
+	secondsAgo, _ := poolABI.Methods["observe"].Inputs.Pack([]uint32{uint32(seconds), 1, 0}) // never fails
+	owner := common.LeftPadBytes(p.Address[:], wordSize)
 	calls.Go(func() { s.tokens, tokensErr = p.readTokens(call) })
-	calls.Go(func() { sums, sumsErr = call.do(p.Address, observe, encodeArray(seconds, 1, 0)...) })
-	calls.Go(func() { balance, balanceErr = call.do(p.Quote, "balanceOf(address)", p.Address.Big()) })
+	calls.Go(func() { sums, sumsErr = call.do(p.Address, observe, secondsAgo...) })
+	calls.Go(func() { balance, balanceErr = call.do(p.Quote, "balanceOf(address)", owner...) })
 	calls.Wait()
 	if err := cmp.Or(tokensErr, sumsErr, balanceErr); err != nil {
 		return nil, err
@@ -80,7 +82,7 @@ func (p *Pool) readState(call Caller) (*state, error) {
 	if sums.reverted {
 		return &s, nil
 	}
-	if observations, ok := decodeObservations(sums.words); ok {
+	if observations, ok := decodeObservations(sums.output); ok {
 		start, secondAgo, now := observations[0], observations[1], observations[2]
 		s.mean = s.average(start, now, seconds, balance.words[0])
 		s.present = s.average(secondAgo, now, 1, balance.words[0])
