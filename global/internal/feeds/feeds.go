@@ -1,5 +1,5 @@
-// Package feeds parses the GP_FEEDS file, and works out which sources and rule apply to a pair. It does no
-// I/O: package config reads the file, and package source sends the requests.
+// Package feeds owns the GP_FEEDS file: it parses it, and works out which sources and rule apply to a pair. It may use
+// packages input and pool, but no I/O: package config reads the file, and package source sends the requests.
 package feeds
 
 import (
@@ -100,10 +100,11 @@ func Defaults(sources []string, rule Rule, minimum int) Feed {
 	return defaults
 }
 
-func (f *File) entry(pair price.Pair) (feed Feed, ok bool) {
-	if f != nil {
-		feed, ok = f.entries[pair]
-	}
+// orEmpty lets the methods treat a nil *File as an empty one.
+func (f *File) orEmpty() *File { return cmp.Or(f, &File{}) }
+
+func (f *File) entry(pair price.Pair) (Feed, bool) {
+	feed, ok := f.orEmpty().entries[pair]
 	return feed, ok
 }
 
@@ -213,35 +214,17 @@ func (f *File) Names(sources []string) []string {
 }
 
 // Pairs returns the pairs that have an entry, in file order. The caller must not modify the slice.
-func (f *File) Pairs() []price.Pair {
-	if f == nil {
-		return nil
-	}
-	return f.pairs
-}
+func (f *File) Pairs() []price.Pair { return f.orEmpty().pairs }
 
 // Warnings returns the mistakes that leave the file valid.
-func (f *File) Warnings() []Problem {
-	if f == nil {
-		return nil
-	}
-	return f.warnings
-}
+func (f *File) Warnings() []Problem { return f.orEmpty().warnings }
 
 // Source returns the custom source with the given name, or nil if there is none.
-func (f *File) Source(name string) *Source {
-	if f == nil {
-		return nil
-	}
-	return f.sources[name]
-}
+func (f *File) Source(name string) *Source { return f.orEmpty().sources[name] }
 
 // MaxAge returns the max_age of a built-in exchange.
 func (f *File) MaxAge(exchange string) time.Duration {
-	if f == nil {
-		return defaultMaxAge
-	}
-	return cmp.Or(f.maxAges[exchange], defaultMaxAge)
+	return cmp.Or(f.orEmpty().maxAges[exchange], defaultMaxAge)
 }
 
 // Thresholds returns the deviation thresholds that the file sets, in ppm, or nil if there are none.

@@ -1,4 +1,6 @@
-// Package rules decides a pair's price from the results of its sources. It does no I/O and reads no clock.
+// Package rules owns the decision of a pair's price from the results of its sources. It may use the settings in package
+// feeds, but does no I/O and reads no clock.
+//
 // Start at Pricer.Quote, which makes the decisions in order.
 //
 // The rules use these terms:
