@@ -27,7 +27,8 @@ func (r *recording) parsePrices() error {
 }
 
 // readPrices returns the prices up to the first one that is invalid with a decimal mark.
-func (r *recording) readPrices(mark input.DecimalMark) (prices []price.Price, _ error) {
+func (r *recording) readPrices(mark input.DecimalMark) ([]price.Price, error) {
+	prices := make([]price.Price, 0, len(r.rows))
 	for _, row := range r.rows {
 		p, err := mark.Price(trimCurrency(row.priceText))
 		if err != nil {
