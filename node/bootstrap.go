@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/api/dashboard"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/members"
@@ -45,9 +46,9 @@ func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 	}
 	// A bootstrap node receives no status heartbeats, so with a roster it would report every member as offline.
 	withoutRoster := members.New(consensus.Policy{Network: cfg.Network}, env.Address())
-	monitor := &monitor{environment: env, link: link, members: withoutRoster}
-	b := &Bootstrap{environment: env, link: link, monitor: monitor, opened: opened}
-	b.Board = monitor.startChecks(func(s *health.Snapshot) { s.Peers = len(link.network.Peers()) }, parts.Metrics)
+	countPeers := func(s *health.Snapshot) { s.Peers = len(link.network.Peers()) }
+	monitor := newMonitor(env, link, withoutRoster, countPeers, parts.Metrics)
+	b := &Bootstrap{environment: env, link: link, monitor: monitor, Board: monitor.Board, opened: opened}
 	b.page = dashboard.NewBootstrap(b, parts.Version, b.describe)
 	return b, nil
 }
@@ -77,3 +78,6 @@ func (b *Bootstrap) Host() host.Host { return b.link.host }
 
 // Page returns the status page's handler.
 func (b *Bootstrap) Page() http.Handler { return b.page }
+
+// Process names the bootstrap node in /v1/summary.
+func (*Bootstrap) Process() api.Process { return api.BootstrapProcess }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 const (
@@ -49,7 +48,7 @@ type problemLog struct {
 
 // logChanges logs the problems that appeared since the last call, and the resolution of those it logged
 // earlier.
-func (l *problemLog) logChanges(problems []members.Problem) {
+func (l *problemLog) logChanges(problems []health.Problem) {
 	present := map[string]string{}
 	room := maxLogged
 	for _, problem := range problems {
@@ -72,7 +71,7 @@ func (l *problemLog) logChanges(problems []members.Problem) {
 }
 
 // problemName identifies a problem by address, so that renaming a member doesn't make it a new problem.
-func problemName(problem members.Problem) string {
+func problemName(problem health.Problem) string {
 	words := []string{string(problem.Kind)}
 	for _, member := range problem.Members {
 		words = append(words, member.Short())

@@ -11,16 +11,15 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // The number of logged problems is capped. A resolution is logged only for a problem whose start was logged.
 func TestProblemLogResolvesOnlyLoggedProblems(t *testing.T) {
 	t.Parallel()
-	var network members.Network
+	var network health.Network
 	for i := range byte(2 * maxLogged) {
-		network.Problems = append(network.Problems, members.Problem{
-			Kind: members.Silent, Members: []signing.Address{{i}}, Text: fmt.Sprint("problem ", i),
+		network.Problems = append(network.Problems, health.Problem{
+			Kind: health.Silent, Members: []signing.Address{{i}}, Text: fmt.Sprint("problem ", i),
 		})
 	}
 	var log bytes.Buffer

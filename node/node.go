@@ -22,12 +22,9 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/api/dashboard"
-	"github.com/gossip-price/gossip-price/node/api/metrics"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/repair/catchup"
 	"github.com/gossip-price/gossip-price/node/repair/gaps"
-	"github.com/gossip-price/gossip-price/node/status/agreement"
-	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // Parts holds a node's dependencies. Log and Now are required. Any other field that is nil is either derived
@@ -98,17 +95,11 @@ func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 		return nil, errors.Join(err, opened.closeAll())
 	}
 	n.excused.Store(uint64(excuseStart(ctx, n.environment, n.journal)))
-	n.Board = n.monitor.startChecks(n.completeSnapshot, parts.Metrics)
+	n.monitor = newMonitor(n.environment, n.link, n.members, n.completeSnapshot, parts.Metrics)
+	n.Board = n.monitor.Board
 	n.reportFitness(n.Ready())
 	n.page = dashboard.New(n, parts.Version)
-	n.metrics.Watch(metrics.Node{
-		Checks:     n.Board,
-		Gossip:     n.link.network,
-		History:    n.history,
-		Writer:     n.writer,
-		TopicPeers: n.link.TopicPeers,
-		Survey:     func() members.Network { return n.monitor.network(shareTime) },
-	})
+	n.metrics.Watch(n.Board, n.link.network)
 	return n, nil
 }
 
@@ -159,9 +150,6 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	if err != nil {
 		return nil, err
 	}
-	verdicts := func(now time.Time) [][]agreement.Verdict {
-		return memory.history.Verdicts(memory.engine.Attempts(), now)
-	}
 	syncer := newSyncer(env, memory, link, stores.journal, keeper)
 	series := store.NewSeries(stores.prices, cfg.Network, store.PaceOf(&env.policy), env.now)
 	source := openSource(ctx, env, memory, series, parts.Source, opened)
@@ -185,7 +173,6 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		reconciler:  newRosterReconciler(env, memory, stores.journal, keeper, syncer),
 		heartbeater: heartbeater,
 		janitor:     newJanitor(env, stores, link),
-		monitor:     &monitor{environment: env, link: link, members: memory.members, verdicts: verdicts},
 	}, nil
 }
 

@@ -27,7 +27,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/history"
-	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/simulation"
 	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
@@ -397,8 +396,8 @@ func TestPricesContinueWhileMemberIsReplaced(t *testing.T) { //nolint:parallelte
 			}
 		}
 		pass(time.Minute)
-		if problems := s.Nodes[0].Network().Problems; slices.ContainsFunc(problems, func(p members.Problem) bool {
-			return p.Kind == members.Settings
+		if problems := s.Nodes[0].Network().Problems; slices.ContainsFunc(problems, func(p health.Problem) bool {
+			return p.Kind == health.Settings
 		}) {
 			t.Errorf("problems = %v, want none about settings", problems)
 		}

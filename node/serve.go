@@ -7,7 +7,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/internal/summary"
 )
 
 // Serve runs a gossip node, or a bootstrap node if cfg.Bootstrap is set, along with its HTTP server, until
@@ -53,17 +52,10 @@ type runnable interface {
 	Run(ctx context.Context) error
 }
 
-// servedBootstrap identifies a bootstrap node to the API, without adding a method to the public type.
-type servedBootstrap struct{ *Bootstrap }
-
-func (servedBootstrap) Process() string { return string(summary.BootstrapNode) }
-
 func runNode(ctx context.Context, cfg config.Config, parts Parts, server *api.Server) (err error) {
 	var n runnable
 	if cfg.Bootstrap {
-		var bootstrap servedBootstrap
-		bootstrap.Bootstrap, err = NewBootstrap(cfg, parts)
-		n = bootstrap
+		n, err = NewBootstrap(cfg, parts)
 	} else {
 		n, err = New(ctx, cfg, parts)
 	}

@@ -6,15 +6,9 @@ package api
 import (
 	"errors"
 	"net/http"
-	"slices"
-	"sync"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // leftCheckPeriod is how often the server checks whether its node has left.
@@ -22,60 +16,15 @@ const leftCheckPeriod = time.Second
 
 var errLeft = errors.New("this node has left the network and gets no new prices; use a current member")
 
-// keyHolder is a node with its own key, such as node.Node. A mirror has none, and so can't leave.
-type keyHolder interface {
-	Node
-	Address() signing.Address
-}
-
-// departure finds out whether a node has left the network: the roster no longer lists it, and the members have
-// disconnected it (rule 9.2). Until they do, it gets their prices, and with GP_ALLOWEDPEERS they never do.
-//
-// The zero value is ready, and safe for concurrent use.
-type departure struct {
-	mu          sync.Mutex // guards the fields below, which cache Node.Network, because every request needs it
-	checked     time.Time
-	isConnected bool
-}
-
-// of returns the end of n's membership, if n has left.
-func (d *departure) of(n Checker) (left time.Time, hasLeft bool) {
-	node, ok := n.(keyHolder)
-	if !ok {
-		return time.Time{}, false
+// departureOf returns why a former member is not ready, or nil. Only a node with its own key can leave.
+func departureOf(n Checker) *health.Check {
+	if member, ok := n.(interface{ Departure() *health.Check }); ok {
+		return member.Departure()
 	}
-	policy := node.Policy()
-	round := policy.LeaveRound(node.Address(), time.Now())
-	return round.Start(), round != 0 && !d.reachesMember(node)
+	return nil
 }
 
-func (d *departure) reachesMember(n Node) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if time.Since(d.checked) >= leftCheckPeriod {
-		d.checked = time.Now()
-		d.isConnected = slices.ContainsFunc(n.Network().Members, func(m members.Member) bool { return m.Connected })
-	}
-	return d.isConnected
-}
-
-func (s *Server) hasLeft() bool {
-	_, hasLeft := s.departure.of(s.node())
-	return hasLeft
-}
-
-// leftProblem is why a former member is not ready. Only /readyz reports it, because a failing check would also raise
-// alerts, and the operator has an hour to stop the node.
-func leftProblem(left time.Time) health.Check {
-	return health.Check{
-		Name:    "membership",
-		State:   health.Failing,
-		Detail:  "this node left the network at " + global.RFC3339(left),
-		Meaning: "It gets no new prices.",
-		Remedy:  "Send clients to a current member. Stop this node two minutes after it left, and delete its key.",
-		Since:   consensus.Time{Time: left},
-	}
-}
+func (s *Server) hasLeft() bool { return departureOf(s.node()) != nil }
 
 // closeAfterLeaving disables keep-alive on a former member, because a load balancer may choose a node only once per
 // connection.

@@ -62,10 +62,14 @@ func (m *member) Policy() consensus.Policy {
 	return policy
 }
 
-func (m *member) Network() members.Network {
-	network := m.fake.Network()
-	network.Members[0].Connected = m.connected.Load()
-	return network
+func (m *member) Departure() *health.Check {
+	s := health.Snapshot{Now: time.Now(), Policy: m.Policy(), Self: m.Address()}
+	var connected []signing.Address
+	if m.connected.Load() {
+		connected = m.policy.Roster[1:2]
+	}
+	s.Network = members.New(s.Policy, s.Self).Network(s.Now, connected)
+	return health.Judge(s, nil).Departure
 }
 
 const (

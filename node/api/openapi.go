@@ -17,7 +17,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/history"
-	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // object is a JSON object.
@@ -139,7 +138,7 @@ func customSchemas() map[reflect.Type]*jsonschema.Schema {
 		},
 		reflect.TypeFor[health.State]():  enumSchema(health.OK, health.Warning, health.Failing),
 		reflect.TypeFor[history.State](): priceState,
-		reflect.TypeFor[members.Kind]():  enumSchema(members.Kinds()...),
+		reflect.TypeFor[health.Kind]():   enumSchema(health.Kinds()...),
 		reflect.TypeFor[roster.Names](): {
 			Type:                 "object",
 			Description:          "display names by address, for past, current and future members",

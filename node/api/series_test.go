@@ -19,7 +19,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -49,7 +48,7 @@ func newMarket(t *testing.T) *market {
 		t.Fatal(err)
 	}
 	m := &market{fake: newFake(t), prices: prices}
-	m.series = store.NewSeries(prices, "test", store.Pace{Interval: time.Minute}, func() time.Time { return m.Network().Time.Time })
+	m.series = store.NewSeries(prices, "test", store.Pace{Interval: time.Minute}, func() time.Time { return time.Unix(firstRound+1260, 0) })
 	m.pagesLeft.Store(1000)
 	return m
 }
@@ -57,10 +56,6 @@ func newMarket(t *testing.T) *market {
 func (m *market) Pairs() []price.Pair         { return []price.Pair{"ETH-USD", "BTC-USD", "NEW-USD"} }
 func (m *market) MadeUp(pair price.Pair) bool { return pair == "BTC-USD" }
 func (m *market) Series() *store.Series       { return m.series }
-
-func (m *market) Network() members.Network {
-	return members.Network{Time: consensus.Time{Time: time.Unix(firstRound+1260, 0)}}
-}
 
 func (m *market) StoredPrices(ctx context.Context, q store.Query) (store.Page, error) {
 	if m.pagesLeft.Add(-1) < 0 {

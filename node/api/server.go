@@ -56,8 +56,6 @@ type Server struct {
 	exports  *semaphore.Weighted     // CSV exports in flight, up to maxExports
 	attached atomic.Pointer[Checker] // nil until Attach
 
-	departure departure
-
 	metricsListener net.Listener // nil without Options.MetricsAddr
 }
 

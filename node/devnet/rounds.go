@@ -13,10 +13,9 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
-	"github.com/gossip-price/gossip-price/node/internal/margin"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/history"
-	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 const (
@@ -25,8 +24,6 @@ const (
 	startTime = 4 * time.Second
 	// maxLag is how long a line may be overdue before its round is skipped.
 	maxLag = 10 * time.Second
-	// maxPerLine limits how many prices, and how many culprits, are listed on one line.
-	maxPerLine = 3
 )
 
 // printRounds prints a line for each round until ctx is canceled. It uses only what the node n received, not the
@@ -42,7 +39,7 @@ func (d *devnet) printRounds(ctx context.Context, n *node.Node) {
 			continue
 		}
 		rounds, _ := n.Rounds(ctx, history.Query{Round: &round}) // an error means no data
-		o := outcome{Network: n.Network(), pairs: d.pairs}
+		o := outcome{Network: n.Report().Network, pairs: d.pairs}
 		isKnown := o.read(round, rounds)
 		// A node can't judge the members that start along with it, so don't wait for that.
 		isStarting := round.Start().Before(started.Add(startTime)) && !isKnown
@@ -59,7 +56,7 @@ func (d *devnet) printRounds(ctx context.Context, n *node.Node) {
 
 // outcome summarizes a round.
 type outcome struct {
-	members.Network
+	health.Network
 	pairs    []price.Pair         // in the order of --pairs
 	verdicts []*agreement.Verdict // sorted by pair
 	prices   []string             // the signed prices, such as "ETH-USD 3172.9"
@@ -86,7 +83,7 @@ func (o *outcome) read(round consensus.Round, rounds []history.Round) bool {
 	if len(rounds) > 0 {
 		o.sources = rounds[0].Sources
 	}
-	return !slices.ContainsFunc(o.verdicts, func(v *agreement.Verdict) bool { return !margin.IsConclusive(&o.Network, v) })
+	return !slices.ContainsFunc(o.verdicts, func(v *agreement.Verdict) bool { return !o.IsConclusive(v) })
 }
 
 // line formats the outcome, as in "ETH-USD 3172.9  3 of 4 nodes agree, safety margin 0  node4 is 5.00% too high".
@@ -94,12 +91,12 @@ func (o *outcome) read(round consensus.Round, rounds []history.Round) bool {
 func (o *outcome) line(recorded, isStarting bool) string {
 	text := "no price"
 	if len(o.prices) > 0 {
-		text = joinFirst(o.prices, "  ")
+		text = health.Named(o.prices, "  ")
 		if recorded {
 			text += " (not live)"
 		}
 	}
-	if halted := joinFirst(o.halted, "  "); len(o.halted) == len(o.verdicts) {
+	if halted := health.Named(o.halted, "  "); len(o.halted) == len(o.verdicts) {
 		return halted
 	} else if halted != "" {
 		text += "  " + halted
@@ -107,7 +104,7 @@ func (o *outcome) line(recorded, isStarting bool) string {
 	if isStarting {
 		return text + "  nodes are starting"
 	}
-	weakest := margin.OfRound(&o.Network, o.verdicts)
+	weakest := o.TallyOf(o.verdicts)
 	v := weakest.Verdict
 	text += fmt.Sprintf("  %d of %d nodes agree", weakest.Agreeing, weakest.Asked)
 	if slices.ContainsFunc(o.verdicts, func(other *agreement.Verdict) bool { return other.Agreeing != v.Agreeing && !other.Halted }) {
@@ -126,7 +123,7 @@ func (o *outcome) line(recorded, isStarting bool) string {
 	if v.IsContested() {
 		culprits = slices.Insert(culprits, 0, "no majority is close to the median")
 	}
-	return strings.TrimSpace(text + "  " + joinFirst(culprits, ", "))
+	return strings.TrimSpace(text + "  " + health.Named(culprits, ", "))
 }
 
 func (o *outcome) faultyNodes(v *agreement.Verdict) (faults []string) {
@@ -159,14 +156,6 @@ func (o *outcome) faultySources() []string {
 		}
 	}
 	return slices.Collect(maps.Values(faults))
-}
-
-// joinFirst joins the first maxPerLine items, and counts the rest.
-func joinFirst(items []string, separator string) string {
-	if len(items) > maxPerLine {
-		items = append(items[:maxPerLine:maxPerLine], fmt.Sprintf("and %d more", len(items)-maxPerLine))
-	}
-	return strings.Join(items, separator)
 }
 
 // describeSkew formats an offset in ppm, as in "5.00% too high".

@@ -46,7 +46,7 @@ func TestDoctorOpensRemoteKey(t *testing.T) { //nolint:paralleltest // sets the 
 func TestRunningNodeIsRecognizedWhileItsSignerIsDown(t *testing.T) {
 	t.Parallel()
 	const ours = "command:///key10"
-	signer := health.Judge("signer", health.Snapshot{Signer: health.Signer{Location: ours, Err: errors.New("down")}})
+	signer := health.JudgeOne("signer", health.Snapshot{Signer: health.Signer{Location: ours, Err: errors.New("down")}})
 	signer.Detail = "any words, even command:///other"
 	cfg := validConfig(t)
 	cfg.PrivateKey, cfg.BootstrapAddr = signing.Key{}, nil

@@ -27,7 +27,7 @@ import (
 func (e *examination) checkSources(ctx context.Context) []health.Check {
 	policy := node.Policy(e.cfg)
 	if self := e.key.Address(); e.keyErr == nil && !policy.Admits(self, e.now()) {
-		check := health.Judge("price", health.Snapshot{Now: e.now(), Policy: policy, Self: self})
+		check := health.JudgeOne("price", health.Snapshot{Now: e.now(), Policy: policy, Self: self})
 		return append([]health.Check{check}, notTried("live_prices", "this node is not a member")...)
 	}
 	market := node.Market(e.cfg, e.now, nil)
@@ -35,7 +35,7 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	var quotes []price.Quote
 	err := market.Fetch(ctx, e.cfg.Pairs, func(q price.Quote) { quotes = append(quotes, q) })
 	snapshot := health.Snapshot{Source: health.SourceOf(&policy, e.now(), e.cfg.Pairs, quotes, err)}
-	check := health.Judge("price", snapshot)
+	check := health.JudgeOne("price", snapshot)
 	var culprit price.Pair
 	if missing := snapshot.Source.Missing; len(missing) > 0 {
 		culprit = missing[0]
@@ -64,10 +64,10 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	snapshot.Sources = soleSources(quotes)
 	snapshot.Thin = matching(quotes, func(q price.Quote) bool { return q.Thin })
 	warnings := slices.Concat(e.warnOfSilentPools(quotes), poolWarnings, e.adviseBounds(quotes))
-	if few := health.Judge("sources", snapshot); few.State != health.OK {
+	if few := health.JudgeOne("sources", snapshot); few.State != health.OK {
 		warnings = slices.Insert(warnings, 0, few)
 	}
-	return append([]health.Check{check, health.Judge("live_prices", snapshot)}, mergeWarnings(warnings)...)
+	return append([]health.Check{check, health.JudgeOne("live_prices", snapshot)}, mergeWarnings(warnings)...)
 }
 
 // mergeWarnings combines warnings of the same check, because a check may appear only once.

@@ -29,11 +29,11 @@ func (e *examination) checkFiles(ctx context.Context) []health.Check {
 func checkDataDir(dataDir string) []health.Check {
 	dir, err := nearestWritable(dataDir)
 	if err != nil {
-		disk := health.Judge("disk", health.Snapshot{Machine: health.Machine{FreeErr: err}})
+		disk := health.JudgeOne("disk", health.Snapshot{Machine: health.Machine{FreeErr: err}})
 		return append(failed("data_folder", err), disk)
 	}
 	free, err := health.FreeSpace(dir)
-	disk := health.Judge("disk", health.Snapshot{Machine: health.Machine{Free: free, FreeErr: err}})
+	disk := health.JudgeOne("disk", health.Snapshot{Machine: health.Machine{Free: free, FreeErr: err}})
 	return append(passed("data_folder", "%s is writable", dir), disk)
 }
 
@@ -56,7 +56,7 @@ func (e *examination) checkStore(ctx context.Context) []health.Check {
 	if err != nil { // the store check already reports the cause
 		return checks
 	}
-	checks = append(checks, health.Judge("database_role", health.Snapshot{
+	checks = append(checks, health.JudgeOne("database_role", health.Snapshot{
 		Machine: health.Machine{Excess: excess, Missing: missing},
 	}))
 	switch findings, err := grants.Audit(ctx, url); {
@@ -70,7 +70,7 @@ func (e *examination) checkStore(ctx context.Context) []health.Check {
 
 // storeFailed describes a database error the way a running node would.
 func storeFailed(err error) []health.Check {
-	return []health.Check{health.Judge("store", health.Snapshot{Store: err})}
+	return []health.Check{health.JudgeOne("store", health.Snapshot{Store: err})}
 }
 
 // checkEmbeddedStore avoids store.Open, which would create the file.

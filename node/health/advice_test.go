@@ -24,7 +24,7 @@ import (
 // other causes.
 func TestAdviceMatchesCause(t *testing.T) {
 	t.Parallel()
-	type snapshot = health.Snapshot
+	type snapshot = health.Report
 	source := func(state history.SourceState) func(*snapshot) {
 		state.Source = "kraken"
 		return func(s *snapshot) { s.Sources[1] = state }
@@ -50,11 +50,11 @@ func TestAdviceMatchesCause(t *testing.T) {
 			"gossip-price doctor": func(s *snapshot) { s.Peers = 0 },
 			"duplicate_key check": func(s *snapshot) {
 				s.Peers = 0
-				problem(members.DuplicateKey, 0, 0)(s)
+				problem(health.DuplicateKey, 0, 0)(s)
 			},
 			"protocol versions": func(s *snapshot) {
 				s.Peers = 0
-				problem(members.Protocol, 0, 1)(s)
+				problem(health.Protocol, 0, 1)(s)
 			},
 		},
 		"quorum_possible": {
@@ -63,7 +63,7 @@ func TestAdviceMatchesCause(t *testing.T) {
 		},
 		"own_prices": {
 			"too late":  func(s *snapshot) { s.Own = history.Own{Rounds: 16, Missing: 9} },
-			"disagrees": func(s *snapshot) { s.Own = history.Own{Rounds: 16, Far: s.Policy.Pairs} },
+			"disagrees": func(s *snapshot) { s.Network.OwnOutliers = s.Policy.Pairs },
 		},
 		"clock": {
 			"past the limit": offset(3 * time.Second),
@@ -104,7 +104,7 @@ func TestAdviceMatchesCause(t *testing.T) {
 			"database's load": func(s *snapshot) { s.Backlog.Due = now().Add(-time.Hour) },
 			"latest roster": func(s *snapshot) {
 				s.Backlog.Due, s.Network.Roster.Outvoted = now().Add(-time.Hour), true
-				problem(members.OtherRoster, 0, 0)(s)
+				problem(health.OtherRoster, 0, 0)(s)
 			},
 			"store check":  func(s *snapshot) { s.Backlog.Due, s.Store = now().Add(-time.Hour), syscall.EIO },
 			"outbox check": func(s *snapshot) { s.Backlog.Due, s.Outbox = now().Add(-time.Hour), syscall.EIO },
@@ -126,18 +126,18 @@ func TestAdviceMatchesCause(t *testing.T) {
 		},
 		"roster": {
 			"last valid roster": func(s *snapshot) { s.RosterErr = errors.New("line 3") },
-			"file on this node": problem(members.OtherRoster, 0, 0),
-			"listed members":    problem(members.OtherRoster, 0, 1),
+			"file on this node": problem(health.OtherRoster, 0, 0),
+			"listed members":    problem(health.OtherRoster, 0, 1),
 		},
 		"versions_agree": {
-			"incomplete":        problem(members.Version, time.Hour, 1),
-			"protocol versions": problem(members.Protocol, 0, 1),
+			"incomplete":        problem(health.Version, time.Hour, 1),
+			"protocol versions": problem(health.Protocol, 0, 1),
 		},
 	} {
 		for want, cause := range causes {
-			s := healthySnapshot()
+			s := healthyNode()
 			cause(&s)
-			c := health.Judge(check, s)
+			c := s.Check(check)
 			for fragment := range causes {
 				if got := strings.Contains(c.Meaning+" "+c.Remedy, fragment); got != (fragment == want) {
 					t.Errorf("cause %q: advice contains %q = %t, want %t: %+v", want, fragment, got, fragment == want, c)
@@ -167,9 +167,9 @@ func TestFewerPairsAreAdvisedOnlyIfTheSourceResponds(t *testing.T) {
 			response.Source = "kraken"
 			quotes = append(quotes, price.Quote{Pair: pairs[i], Price: response.Price, Sources: []price.SourcePrice{response}})
 		}
-		s := healthySnapshot()
+		s := healthyNode()
 		s.Source = health.SourceOf(&s.Policy, s.Now, pairs, quotes, nil)
-		if got := health.Judge("price", s).Remedy; !strings.HasPrefix(got, test.want) || strings.Contains(got, ". ") {
+		if got := s.Check("price").Remedy; !strings.HasPrefix(got, test.want) || strings.Contains(got, ". ") {
 			t.Errorf("%s: got remedy %q, want one sentence that starts with %q", name, got, test.want)
 		}
 	}
@@ -178,9 +178,9 @@ func TestFewerPairsAreAdvisedOnlyIfTheSourceResponds(t *testing.T) {
 // Cloud machines that dial the bootstrap node's public address connect to it, but can't discover each other.
 func TestNodeWithoutPeersNamesTheExternalAddress(t *testing.T) {
 	t.Parallel()
-	s := healthySnapshot()
+	s := healthyNode()
 	s.Peers = 0
-	if c := health.Judge("peers", s); !strings.Contains(c.Remedy, "GP_EXTERNALADDR") {
+	if c := s.Check("peers"); !strings.Contains(c.Remedy, "GP_EXTERNALADDR") {
 		t.Errorf("got the remedy %q, want it to name GP_EXTERNALADDR", c.Remedy)
 	}
 }
@@ -194,10 +194,10 @@ func (notQueriedError) Remedy() string { return "Write kraken:USD." }
 
 func TestSourceThatIsNotQueriedGetsBothRemedies(t *testing.T) {
 	t.Parallel()
-	s := healthySnapshot()
+	s := healthyNode()
 	quote := price.Quote{Pair: s.Policy.Pairs[0], Sources: []price.SourcePrice{{Source: "kraken", Err: notQueriedError{}}}}
 	s.Source = health.SourceOf(&s.Policy, s.Now, s.Policy.Pairs, []price.Quote{quote}, nil)
-	c := health.Judge("price", s)
+	c := s.Check("price")
 	if want := "not queried…kraken:USD…sources that list"; !message.Mentions(c.Detail+" "+c.Remedy, want) {
 		t.Errorf("got %+v, want it to mention %q", c, want)
 	}

@@ -18,7 +18,7 @@ func TestRemedyIgnoresAHaltedSource(t *testing.T) {
 		{Source: "primary", Err: errors.New("timed out")}, {Source: "backup", Err: price.ErrHalted},
 	}}
 	source := health.SourceOf(new(consensus.Policy), time.Now(), []price.Pair{quote.Pair}, []price.Quote{quote}, nil)
-	got := health.Judge("price", health.Snapshot{Source: source}).Remedy
+	got := health.JudgeOne("price", health.Snapshot{Source: source}).Remedy
 	if want := "access to primary, and its settings"; !strings.Contains(got, want) {
 		t.Errorf("got the remedy %q, want it to contain %q", got, want)
 	}
@@ -27,9 +27,9 @@ func TestRemedyIgnoresAHaltedSource(t *testing.T) {
 // The latest fetch was a retry for one of two pairs.
 func TestPriceCheckCountsPairsThatWereNotRetried(t *testing.T) {
 	t.Parallel()
-	s := healthySnapshot()
+	s := healthyNode()
 	s.Source.Prices = 1
-	if got, want := health.Judge("price", s).Detail, "2 prices fetched"; got != want {
+	if got, want := s.Check("price").Detail, "2 prices fetched"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

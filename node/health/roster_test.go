@@ -16,18 +16,19 @@ func TestRosterGraceLastsOneHour(t *testing.T) {
 	t.Parallel()
 	for _, state := range []members.RosterStatus{{Outvoted: true}, {Left: consensus.Time{Time: now()}}} {
 		synctest.Test(t, func(t *testing.T) {
-			s := healthySnapshot()
+			s := healthyNode()
 			s.Peers = 0
 			s.Network.Roster = state
-			board := health.NewBoard(func() health.Snapshot { return s }, now, false)
+			var r *health.Report
 			for minute := range 62 {
 				s.Now = now().Add(time.Duration(minute) * time.Minute)
-				board.Look()
+				r = s.WithChecks(r)
 				<-time.After(health.Period)
+				r = s.WithChecks(r)
 				excused := minute < 60
-				if ready := len(board.Ready()) == 0; ready != excused || board.InRosterGrace() != excused {
+				if ready := len(r.Failing()) == 0; ready != excused || r.InRosterGrace != excused {
 					t.Fatalf("%+v, after %d minutes: got failing checks %+v, want ready and in grace = %t",
-						state, minute, board.Ready(), excused)
+						state, minute, r.Failing(), excused)
 				}
 				<-time.After(time.Second)
 			}
@@ -60,9 +61,9 @@ func TestRosterGraceIsNotRenewed(t *testing.T) {
 				n.signRound()
 				n.watch(interval, "roster")
 				minutes := int(time.Since(began).Minutes())
-				if minutes != test.minutes && n.board.InRosterGrace() != (minutes < test.minutes) {
+				if minutes != test.minutes && n.last.InRosterGrace != (minutes < test.minutes) {
 					t.Fatalf("%s: after %d minutes, InRosterGrace = %t, want a grace of %d minutes",
-						name, minutes, n.board.InRosterGrace(), test.minutes)
+						name, minutes, n.last.InRosterGrace, test.minutes)
 				}
 			}
 		})
@@ -76,7 +77,7 @@ func TestBacklogOfOutvotedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode()
 		n.Backlog = health.Backlog{Waiting: 1, Due: time.Now(), Stored: time.Now()}
-		problem(members.OtherRoster, 0, 0)(&n.Snapshot)
+		problem(health.OtherRoster, 0, 0)(&n.Report)
 		for i, phase := range []struct {
 			length   time.Duration
 			outvoted bool
@@ -101,13 +102,13 @@ func TestBacklogOfOutvotedNode(t *testing.T) {
 // is joining or has left can be outvoted by the one outdated member that it hears, and then reports no roster problem.
 func TestOutvotedNodeWithoutPendingPricesWarns(t *testing.T) {
 	t.Parallel()
-	s := healthySnapshot()
+	s := healthyNode()
 	s.Network.Roster.Outvoted, s.Backlog = true, health.Backlog{}
-	if got := health.Judge("backlog", s); got.State != health.OK {
+	if got := s.Check("backlog"); got.State != health.OK {
 		t.Errorf("without a roster problem: got %+v, want ok", got)
 	}
-	problem(members.OtherRoster, 0, 0)(&s)
-	if got := health.Judge("backlog", s); got.State != health.Warning || !strings.Contains(got.Detail, "stores no prices") {
+	problem(health.OtherRoster, 0, 0)(&s)
+	if got := s.Check("backlog"); got.State != health.Warning || !strings.Contains(got.Detail, "stores no prices") {
 		t.Errorf("got %+v, want a warning that the node stores no prices", got)
 	}
 }
@@ -115,9 +116,9 @@ func TestOutvotedNodeWithoutPendingPricesWarns(t *testing.T) {
 // Right after a restart, the roster problem hasn't lasted yet, but overdue prices must not be blamed on the database.
 func TestOverduePricesOfOutvotedNodePointToTheRoster(t *testing.T) {
 	t.Parallel()
-	s := healthySnapshot()
+	s := healthyNode()
 	s.Network.Roster.Outvoted, s.Backlog = true, health.Backlog{Waiting: 1, Due: now().Add(-2 * time.Hour)}
-	if got := health.Judge("backlog", s); got.State != health.Failing || !strings.Contains(got.Remedy, "roster file") {
+	if got := s.Check("backlog"); got.State != health.Failing || !strings.Contains(got.Remedy, "roster file") {
 		t.Errorf("got %+v, want a failure with the roster as the remedy", got)
 	}
 }

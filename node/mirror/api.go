@@ -242,12 +242,10 @@ func (s *service) Rounds(_ context.Context, q history.Query) ([]history.Round, e
 	return nil, fmt.Errorf("%w: a mirror has prices but no rounds; query a node instead", api.ErrNotFound)
 }
 
-// Network lists no members, because a mirror is not connected to any.
-func (s *service) Network() members.Network {
-	return members.Network{
-		Time: consensus.Time{Time: time.Now()}, Name: s.mirror.policy.Network,
-		Members: []members.Member{}, Problems: []members.Problem{},
-	}
+// Report lists no members, because a mirror is not connected to any.
+func (s *service) Report() *health.Report {
+	view := members.Network{Time: consensus.Time{Time: time.Now()}, Name: s.mirror.policy.Network, Members: []members.Member{}}
+	return &health.Report{Network: health.Network{Network: view, Problems: []health.Problem{}}}
 }
 
 // Recorded follows the majority of the sources, because their labels aren't signed.
@@ -271,7 +269,7 @@ func (s *service) Page() http.Handler {
 }
 
 // Process names the mirror in /v1/summary, which then judges it only by its checks.
-func (*service) Process() string { return "mirror" }
+func (*service) Process() api.Process { return api.MirrorProcess }
 
 func (s *service) Checks() []health.Check {
 	var newest time.Time

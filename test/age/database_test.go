@@ -149,10 +149,10 @@ func (n *restartedNode) Pairs() []price.Pair      { return n.policy.Pairs }
 func (n *restartedNode) Series() *store.Series    { return n.series }
 func (*restartedNode) MadeUp(price.Pair) bool     { return false }
 func (*restartedNode) Recorded() bool             { return false }
-func (*restartedNode) Checks() []health.Check     { return nil }
 
-func (*restartedNode) Network() members.Network {
-	return members.Network{Name: tableNetwork, Time: consensus.Time{Time: tableEnd}}
+func (*restartedNode) Report() *health.Report {
+	view := members.Network{Name: tableNetwork, Time: consensus.Time{Time: tableEnd}}
+	return &health.Report{Network: health.Network{Network: view}}
 }
 
 func (*restartedNode) Latest(price.Pair) (history.Latest, error) {

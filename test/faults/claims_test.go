@@ -128,9 +128,9 @@ func TestRosterGracePeriodCannotBeRenewed(t *testing.T) { //nolint:paralleltest 
 			simulation.Pass(time.Until(began.Add(time.Duration(minutes) * time.Minute)))
 			for _, member := range alarmed {
 				wantCheck(n, member, "backlog", health.Failing, "different roster")
-				if member.InRosterGrace() || len(n.Rows()) > 0 {
+				if member.Report().InRosterGrace || len(n.Rows()) > 0 {
 					t.Errorf("after %d minutes, node %d: in grace period = %t with %d rows, want false and 0",
-						minutes, member.Number, member.InRosterGrace(), len(n.Rows()))
+						minutes, member.Number, member.Report().InRosterGrace, len(n.Rows()))
 				}
 			}
 		}

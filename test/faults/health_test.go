@@ -263,7 +263,7 @@ func (w *watcher) sample(underFault bool) {
 		}
 		failing := member.Ready()
 		w.samples = append(w.samples, sample{time.Now(), i, failing, latest(w.blinded[i], w.started[i]), underFault})
-		if member.InRosterGrace() { // see TestRosterGracePeriodCannotBeRenewed for its bound
+		if member.Report().InRosterGrace { // see TestRosterGracePeriodCannotBeRenewed for its bound
 			w.excused[i] = time.Now()
 		}
 		if time.Since(w.excused[i]) <= checkDelay {

@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/simulation"
@@ -325,8 +326,8 @@ func TestEveryNodeFindsDuplicateKeyPromptly(t *testing.T) { //nolint:paralleltes
 			clone.Start()
 			defer clone.Stop()
 			isUnaware := func(member *simulation.Node) bool {
-				return !slices.ContainsFunc(member.Network().Problems, func(p members.Problem) bool {
-					return p.Kind == members.DuplicateKey
+				return !slices.ContainsFunc(member.Network().Problems, func(p health.Problem) bool {
+					return p.Kind == health.DuplicateKey
 				})
 			}
 			for time.Since(began) < time.Minute && slices.ContainsFunc(n.Nodes[:3], isUnaware) {

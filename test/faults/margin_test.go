@@ -14,7 +14,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
@@ -168,7 +167,7 @@ func runDrill(t *testing.T, size, quorum int, inject, test func(*drill)) {
 // promise watches the members for three rounds. It returns the first margin that says that any member may stop, or ""
 // if there is none.
 func (d *drill) promise() string {
-	isHub := func(p members.Problem) bool { return p.Kind == members.Hub }
+	isHub := func(p health.Problem) bool { return p.Kind == health.Hub }
 	for range 3 {
 		for _, member := range d.members {
 			if !member.Running() {

@@ -99,7 +99,7 @@ func (w *watcher) wantConsistentViews(member *simulation.Node) {
 	want("lowest margin on any page", lowest, max(-1, network.Margin.Failures))
 	want("safety_margin metric", gauge(w.Network, member, "safety_margin", ""), network.Margin.Failures)
 	for _, m := range network.Members {
-		if name := m.Address.Short(); m.Online() && m.Participation != nil {
+		if name := m.Address.Short(); !m.IsOffline() && m.Participation != nil {
 			d, isOutlier := m.Participation.Deviation, slices.Contains(outliers, name)
 			want("participation shows "+name+" as an outlier", d != nil && max(*d, -*d) > 10_000, isOutlier)
 			want("metric shows "+name+" as an outlier", math.Abs(gauge(w.Network, member, "member_deviation_ratio", name)) > 0.01, isOutlier)

@@ -147,7 +147,7 @@ func (n *network) awaitAnnouncement(c change, date time.Time) {
 	what := fmt.Sprintf(`%s.* %d of %d\b`, date.Format(time.RFC3339), c.quorum, c.members)
 	who := map[fault]string{
 		noFault: `All members have`,
-		oneDown: `Offline: ` + n.faulty().name + `\.`,
+		oneDown: `Not heard from: ` + n.faulty().name + `\.`,
 		oneLate: `Missing[^.:]*: ` + n.faulty().name + `\.`,
 	}[n.fault]
 	announces := func(text string) bool {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
@@ -89,14 +90,14 @@ func awaitWholeNetwork(t *testing.T, p *cluster.Process) {
 func disagreements(t *testing.T, p *cluster.Process) (texts []string) {
 	t.Helper()
 	for _, problem := range networkOf(t, p).Problems {
-		if problem.Kind == members.Settings || problem.Kind == members.OtherRoster {
+		if problem.Kind == health.Settings || problem.Kind == health.OtherRoster {
 			texts = append(texts, problem.Text)
 		}
 	}
 	return texts
 }
 
-func networkOf(t *testing.T, p *cluster.Process) (network members.Network) {
+func networkOf(t *testing.T, p *cluster.Process) (network health.Network) {
 	t.Helper()
 	if err := api.NewClient(p.URL).Get(t.Context(), "/v1/network", nil, &network); err != nil {
 		t.Fatal(err)

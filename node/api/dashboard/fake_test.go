@@ -16,7 +16,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/internal/margin"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
@@ -27,7 +26,7 @@ type fake struct {
 	api.Node // nil, because the page calls no other methods
 
 	policy      consensus.Policy
-	network     members.Network
+	network     health.Network
 	checks      []health.Check
 	latest      map[price.Pair]history.Latest
 	rounds      []history.Round
@@ -47,8 +46,9 @@ func (f *fake) Checks() []health.Check   { return f.checks }
 func (f *fake) Policy() consensus.Policy { return f.policy }
 func (f *fake) Recorded() bool           { return f.recorded }
 
-func (f *fake) Network() members.Network {
-	n := f.network
+// Report has the judgment of the fake's facts, but the checks and problems that the test has chosen.
+func (f *fake) Report() *health.Report {
+	n := f.network.Network
 	n.Members, n.Roster.Quorum = slices.Clone(n.Members), f.policy.Quorum
 	for _, r := range slices.Backward(f.judged(16)) {
 		e := agreement.Evidence{Complete: true}
@@ -56,8 +56,20 @@ func (f *fake) Network() members.Network {
 		others := agreement.Judge(&f.policy, &e, f.unobserved)
 		n.Verdicts = append(n.Verdicts, append([]agreement.Verdict{*r.Prices[0].Verdict}, others...))
 	}
-	margin.Summarize(&n)
-	return n
+	s := health.Snapshot{Now: n.Time.Time, Policy: f.policy, Self: n.Self, Network: n}
+	for _, pair := range f.policy.Pairs {
+		switch l := f.latest[pair]; {
+		case l.Halted:
+			s.Halts = append(s.Halts, history.Halt{Pair: pair})
+		case l.Price.IsZero():
+			s.Overdue = append(s.Overdue, history.Overdue{Pair: pair})
+		case l.Stale:
+			s.Overdue = append(s.Overdue, history.Overdue{Pair: pair, Observed: s.Now.Add(-time.Duration(l.Age) * time.Millisecond)})
+		}
+	}
+	r := health.Judge(s, nil)
+	r.Checks, r.Network.Problems = f.checks, f.network.Problems
+	return r
 }
 
 // judged returns the newest rounds, with verdicts computed from their observations.
@@ -150,9 +162,9 @@ func healthy(tb testing.TB, nodes, pairs int) *fake {
 	}
 	w.policy.Pairs[0] = "BTC-USD"
 	f := &fake{policy: w.policy, latest: map[price.Pair]history.Latest{}}
-	f.network = members.Network{
-		Time: consensus.Time{Time: w.now}, Name: "main", Self: w.policy.Roster[1],
-		Clock: members.Clock{Offset: new(int64(3)), Compared: nodes - 1}, Problems: []members.Problem{},
+	f.network.Network = members.Network{
+		Time: consensus.Time{Time: w.now}, Name: "main", Self: w.policy.Roster[1], Interval: 15 * time.Second,
+		Clock: members.Clock{Offset: new(int64(3)), Compared: nodes - 1},
 	}
 	for i := range nodes {
 		f.network.Members = append(f.network.Members, w.member(i))
@@ -276,8 +288,8 @@ func unhealthy(tb testing.TB, nodes int) *fake {
 	m[0].ConnectedTo = slices.DeleteFunc(m[0].ConnectedTo, func(j int) bool { return j == 2 })
 	m[2].ConnectedTo = slices.DeleteFunc(m[2].ConnectedTo, func(j int) bool { return j == 0 })
 	m[1].Waiting, m[1].WaitingFor = 5, (41 * time.Minute).Milliseconds()
-	f.network.Problems = []members.Problem{
-		{Kind: members.Disconnected, Members: []signing.Address{m[0].Address, m[2].Address}, Since: since},
+	f.network.Problems = []health.Problem{
+		{Kind: health.Disconnected, Members: []signing.Address{m[0].Address, m[2].Address}, Since: since},
 	}
 	for k := range f.rounds[:6] {
 		r := &f.rounds[k]
@@ -341,7 +353,7 @@ func (f *fake) Pairs() []price.Pair { return f.policy.Pairs }
 func (*fake) MadeUp(price.Pair) bool { return false }
 
 func (f *fake) Series() *store.Series {
-	return store.NewSeries(f, f.policy.Network, store.PaceOf(&f.policy), func() time.Time { return f.Network().Time.Time })
+	return store.NewSeries(f, f.policy.Network, store.PaceOf(&f.policy), func() time.Time { return f.network.Time.Time })
 }
 
 func (f *fake) List(ctx context.Context, q store.Query) (store.Page, error) {

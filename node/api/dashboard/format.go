@@ -11,12 +11,12 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/internal/summary"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/history"
 )
 
 var templateFuncs = template.FuncMap{
-	"duration":    summary.FormatDuration,
+	"duration":    health.FormatDuration,
 	"deviation":   formatDeviation,
 	"millis":      func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
 	"clock":       input.FormatClock,
@@ -37,7 +37,7 @@ func formatInterval(d time.Duration) string {
 	case time.Hour:
 		return "every hour"
 	}
-	return "every " + summary.FormatDuration(d)
+	return "every " + health.FormatDuration(d)
 }
 
 // formatOffset formats a clock offset with its sign.

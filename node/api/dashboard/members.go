@@ -1,12 +1,11 @@
 package dashboard
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/gossip-price/gossip-price/node/internal/margin"
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
@@ -20,7 +19,7 @@ type memberTable struct {
 	Round   time.Time
 	Rows    []memberRow
 	Sources *history.PairSources // this node's; nil if unknown
-	Margin  *members.Margin      // nil if unknown, or if a problem already reports the lost quorum
+	Margin  *health.Margin       // nil if unknown, or if a problem already reports the lost quorum
 }
 
 type memberRow struct {
@@ -33,10 +32,10 @@ func (t *memberTable) Scrolls() bool { return len(t.Rows) > visibleMembers }
 
 // memberTable builds the table from the pair's current verdict. rounds provides this node's sources.
 func (t roundTables) memberTable(rounds []history.Round) *memberTable {
-	network := margin.ForPair(t.network, t.pair)
+	network := t.network.ForPair(t.pair)
 	v := agreement.Empty()
 	table := &memberTable{Margin: network.Margin}
-	if current := margin.Current(network); len(current) > 0 {
+	if current := network.Current(); len(current) > 0 {
 		v = current[0]
 		table.Round = v.Round.Start()
 	}
@@ -59,8 +58,4 @@ func (t roundTables) memberTable(rounds []history.Round) *memberTable {
 	return table
 }
 
-// compareNodes orders nodes by label, with node9 before node10.
-func compareNodes(a, b node) int {
-	stem := func(n node) string { return strings.TrimRight(n.Label, "0123456789") }
-	return cmp.Or(cmp.Compare(stem(a), stem(b)), cmp.Compare(len(a.Label), len(b.Label)), cmp.Compare(a.Label, b.Label))
-}
+func compareNodes(a, b node) int { return roster.CompareLabels(a.Label, b.Label) }

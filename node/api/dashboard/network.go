@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/health"
 )
 
 const (
@@ -38,7 +38,7 @@ type cell struct {
 	Text, Level, Title string
 }
 
-func newMatrix(n *members.Network) matrix {
+func newMatrix(n *health.Network) matrix {
 	if len(n.Members) > maxMatrix {
 		return matrix{}
 	}
@@ -119,7 +119,7 @@ type ringNode struct {
 	Anchor       string // text-anchor
 }
 
-func newRing(n *members.Network) ring {
+func newRing(n *health.Network) ring {
 	r := ring{Box: fmt.Sprintf("0 0 %d %d", ringSize, ringSize), Summary: describeConnections(n)}
 	if len(n.Members) > maxMatrix {
 		return r
@@ -146,7 +146,7 @@ func newRing(n *members.Network) ring {
 }
 
 // newRingNode positions member i on the circle. Members are laid out clockwise from the top.
-func newRingNode(n *members.Network, i int) ringNode {
+func newRingNode(n *health.Network, i int) ringNode {
 	angle := 2 * math.Pi * float64(i) / float64(len(n.Members))
 	sin, cos := math.Sincos(angle)
 	place := func(radius float64) (x, y int) {
@@ -170,7 +170,7 @@ func newRingNode(n *members.Network, i int) ringNode {
 	return r
 }
 
-func describeConnections(n *members.Network) string {
+func describeConnections(n *health.Network) string {
 	connections := 0
 	for i := range n.Members {
 		for j := range i {
@@ -191,12 +191,12 @@ func describeConnections(n *members.Network) string {
 }
 
 // connected reports whether two members are both online and at least one reports a connection to the other.
-func connected(n *members.Network, i, j int) bool {
+func connected(n *health.Network, i, j int) bool {
 	bothOnline := offlineStatus(&n.Members[i]) == "" && offlineStatus(&n.Members[j]) == ""
 	return bothOnline && (reportsConnection(n, i, j) || reportsConnection(n, j, i))
 }
 
-func reportsConnection(n *members.Network, from, to int) bool {
+func reportsConnection(n *health.Network, from, to int) bool {
 	if n.Members[from].Address == n.Self && n.Members[to].Connected {
 		return true
 	}
@@ -205,9 +205,9 @@ func reportsConnection(n *members.Network, from, to int) bool {
 
 // reportedDisconnected reports whether n.Problems lists a missing connection between two members. first must
 // be less than second.
-func reportedDisconnected(n *members.Network, first, second int) bool {
+func reportedDisconnected(n *health.Network, first, second int) bool {
 	both := []signing.Address{n.Members[first].Address, n.Members[second].Address}
-	return slices.ContainsFunc(n.Problems, func(p members.Problem) bool {
-		return p.Kind == members.Disconnected && slices.Equal(p.Members, both)
+	return slices.ContainsFunc(n.Problems, func(p health.Problem) bool {
+		return p.Kind == health.Disconnected && slices.Equal(p.Members, both)
 	})
 }

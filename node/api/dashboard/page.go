@@ -13,7 +13,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
-	"github.com/gossip-price/gossip-price/node/internal/summary"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
@@ -36,7 +35,7 @@ type bootstrapPage struct {
 func newBootstrapPage(n api.Checker, text []string, f frame) *bootstrapPage {
 	f.Title = "gossip-price bootstrap node"
 	f.Time = time.Now().UTC()
-	return &bootstrapPage{frame: f, Health: checks{summary.OfChecks(n.Checks()), f.Time}, Text: text}
+	return &bootstrapPage{frame: f, Health: checks{health.Summarize(n.Checks()), f.Time}, Text: text}
 }
 
 // unknownPairPage is the data for the "unknown.html" template in frame.html.
@@ -58,7 +57,7 @@ func renderUnknownPair(f *files, requested string, pairs []price.Pair) (content,
 // nodePage is the data for node.html.
 type nodePage struct {
 	frame
-	Network       members.Network
+	Network       health.Network
 	Online        int // number of online members
 	Recorded      bool
 	Health        checks
@@ -85,13 +84,12 @@ type storedData struct {
 
 // newNodePage builds the page data from stored and the node's in-memory state.
 func newNodePage(ctx context.Context, n api.Node, v view, stored storedData, f frame) *nodePage {
-	state := summary.Read(n)
-	network, policy := state.Network, state.Policy
-	recorded := n.Recorded()
+	report, policy, recorded := n.Report(), n.Policy(), n.Recorded()
+	network := report.Network
 	now := network.Time.Time
-	online := countOnline(&network)
-	latest := state.Latest[slices.Index(n.Pairs(), v.pair)]
-	status := checks{state.Summary(v.pair), now}
+	prices := latestPrices(n)
+	latest := prices[slices.Index(n.Pairs(), v.pair)]
+	status := checks{report.Summary(v.pair), now}
 
 	limit := chartRounds
 	if stored.prices != nil {
@@ -104,7 +102,7 @@ func newNodePage(ctx context.Context, n api.Node, v view, stored storedData, f f
 	current := newPriceView(latest, n.MadeUp(v.pair), format, &policy, now)
 	tables := roundTables{v.pair, format, &network}
 	table := tables.memberTable(rounds)
-	if table.Margin != nil && table.Margin.Failures < 0 && slices.ContainsFunc(state.Checks, reportsLostQuorum) {
+	if table.Margin != nil && table.Margin.Failures < 0 && slices.ContainsFunc(report.Checks, reportsLostQuorum) {
 		table.Margin = nil
 	}
 
@@ -113,12 +111,12 @@ func newNodePage(ctx context.Context, n api.Node, v view, stored storedData, f f
 	return &nodePage{
 		frame:         f,
 		Network:       network,
-		Online:        online,
+		Online:        countOnline(&network),
 		Recorded:      recorded,
 		Health:        status,
 		Price:         current,
 		Members:       table,
-		Pairs:         newPairList(n, state.Latest, stored.pairs, v.pair, format, now),
+		Pairs:         newPairList(n, prices, stored.pairs, v.pair, format, now),
 		Periods:       periods,
 		Period:        v.period,
 		Stats:         newRangeStats(shown, v.pair, &policy, format),
@@ -129,6 +127,16 @@ func newNodePage(ctx context.Context, n api.Node, v view, stored storedData, f f
 		Matrix:        newMatrix(&network),
 		Ring:          newRing(&network),
 	}
+}
+
+// latestPrices returns the current price of each of Node.Pairs. The price is zero if there is none yet.
+func latestPrices(n api.Node) []history.Latest {
+	prices := make([]history.Latest, len(n.Pairs()))
+	for i, pair := range n.Pairs() {
+		prices[i], _ = n.Latest(pair)
+		prices[i].Pair = pair
+	}
+	return prices
 }
 
 // roundsTimeout is a safety limit on Node.Rounds, which should be served from memory.
@@ -162,10 +170,10 @@ func title(p *priceView, network string, recorded bool, state health.State) stri
 	return text
 }
 
-func countOnline(n *members.Network) int {
+func countOnline(n *health.Network) int {
 	online := 0
 	for i := range n.Members {
-		if !summary.IsOffline(&n.Members[i]) {
+		if offlineStatus(&n.Members[i]) == "" {
 			online++
 		}
 	}
@@ -189,7 +197,7 @@ type node struct {
 }
 
 // nodeOf returns the label for an address, which may belong to a former member.
-func nodeOf(n *members.Network, a signing.Address) node {
+func nodeOf(n *health.Network, a signing.Address) node {
 	label := node{Address: a, Label: n.Names.Label(a), Self: a == n.Self}
 	i := slices.IndexFunc(n.Members, func(m members.Member) bool { return m.Address == a })
 	if i >= 0 {
@@ -203,10 +211,10 @@ const disconnected = "disconnected"
 // offlineStatus returns why the page doesn't count a member as online, or "".
 func offlineStatus(m *members.Member) string {
 	switch {
-	case !summary.IsOffline(m):
-		return ""
-	case m.Online():
+	case m.State() == members.JustDisconnected:
 		return disconnected
+	case !m.IsOffline():
+		return ""
 	case m.LastHeard.IsZero():
 		return "never seen"
 	}

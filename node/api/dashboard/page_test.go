@@ -190,7 +190,7 @@ func TestUntrustedTextIsEscapedAndTruncated(t *testing.T) {
 	for i := range f.rounds {
 		f.rounds[i].Prices[0].Reason = evil
 	}
-	f.network.Problems = []members.Problem{{Text: evil}}
+	f.network.Problems = []health.Problem{{Text: evil}}
 	html := page(t, f, "/") + get(t, dashboard.New(f, "v2.0.0"), "/?pair="+url.QueryEscape(evil)).Body.String()
 	if strings.Contains(html, "<script>") || strings.Contains(html, "<b id=") || strings.Contains(html, `onclick="x`) {
 		t.Error("the page contains injected markup, want it escaped")

@@ -8,7 +8,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/internal/summary"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/history"
 )
 
@@ -55,7 +55,7 @@ func describeNext(policy *consensus.Policy, pair price.Pair, now time.Time) stri
 		return "on a " + global.Percent(policy.Threshold(pair), -1) + " move"
 	}
 	nextRound := policy.RoundAt(now).Start().Add(policy.Interval)
-	return "in " + summary.FormatDuration(nextRound.Sub(now.Truncate(time.Second)))
+	return "in " + health.FormatDuration(nextRound.Sub(now.Truncate(time.Second)))
 }
 
 func describeRule(policy *consensus.Policy, now time.Time) string {

@@ -5,25 +5,24 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/internal/summary"
 )
 
 // checks is the health summary shown on the page.
 type checks struct {
-	summary.Summary
+	health.Summary
 	Time time.Time
 }
 
 // DevelopmentKey reports whether to show the banner about a public key.
 func (c checks) DevelopmentKey() bool {
-	return summary.StateOf(c.Notices, health.DevelopmentKeyCheck) != health.OK
+	return health.StateOf(c.Notices, health.DevelopmentKeyCheck) != health.OK
 }
 
 // Status returns a check's name and state, and for how long it has had that state.
 func (c checks) Status(check health.Check) string {
 	text := check.Name + ": " + string(check.State)
 	if !check.Since.IsZero() {
-		text += " for " + summary.FormatDuration(c.Time.Sub(check.Since.Time))
+		text += " for " + health.FormatDuration(c.Time.Sub(check.Since.Time))
 	}
 	return text
 }
@@ -38,7 +37,7 @@ type problem struct {
 // Boxes returns the problems, the worst first.
 func (c checks) Boxes() (boxes []problem) {
 	for _, group := range c.Problems {
-		boxes = append(boxes, problem{Check: group[0], Worst: summary.Worst(group), Consequences: group[1:]})
+		boxes = append(boxes, problem{Check: group[0], Worst: health.Worst(group), Consequences: group[1:]})
 	}
 	return boxes
 }

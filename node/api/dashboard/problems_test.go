@@ -7,11 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/history"
-	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 func warns(name, detail string) health.Check { return health.New(name, health.Warning, detail) }
@@ -265,65 +263,13 @@ func TestDisconnectedMemberIsNotCountedAsOnline(t *testing.T) {
 		"has a wrong clock":     "4 of 4 members online",
 	} {
 		f := healthy(t, 4, 1)
-		f.network.Members[3].Connected, f.network.Members[3].Doubt = false, doubt
-		f.network.Members[3].JustDisconnected = doubt == "has just disconnected"
+		m := &f.network.Members[3]
+		m.Connected, m.LostConnection = false, doubt == "has just disconnected"
+		if !m.LostConnection {
+			m.ClockOffset = new(int64(60_000))
+		}
 		if text := words(page(t, f, "/")); !strings.Contains(text, want) || !strings.Contains(text, doubt) {
 			t.Errorf("got %q, want %q and %q in it", text, want, doubt)
-		}
-	}
-}
-
-// The members_heard check waits a minute, but the page shows the member as offline or disconnected at once.
-func TestOfflineMemberIsAProblemBeforeItsCheckWarns(t *testing.T) {
-	t.Parallel()
-	for name, test := range map[string]struct {
-		change func(f *fake)
-		want   string // empty if there is no problem
-	}{
-		"check is still ok": {func(*fake) {}, "op4 is offline"},
-		"check warns": {
-			func(f *fake) { f.checks[0] = warns("members_heard", "op4 is offline (last seen at 12:02:00Z)") },
-			"op4 is offline (last seen at 12:02:00Z)",
-		},
-		"only a connection closed": { // the member may be running, and reachable through others
-			func(f *fake) {
-				m := &f.network.Members[3]
-				m.Alive, m.JustDisconnected, m.Doubt = true, true, "has just disconnected"
-			},
-			"op4 has just disconnected",
-		},
-		"open network":   {func(f *fake) { f.policy.Roster = nil }, ""},
-		"this node left": {func(f *fake) { f.network.Roster.Left = f.network.Time }, ""},
-		"outvoted":       {func(f *fake) { f.network.Roster.Outvoted = true }, ""},
-		"other protocol": {func(f *fake) {
-			f.network.Problems = []members.Problem{{Kind: members.Protocol, Members: f.policy.Roster[3:]}}
-		}, ""},
-	} {
-		f := healthy(t, 4, 1)
-		f.checks[0].Name = "members_heard"
-		offline := &f.network.Members[3]
-		offline.Alive, offline.Connected = false, false
-		f.network.Names = roster.Names{offline.Address: "op4"}
-		test.change(f)
-		html := page(t, f, "/")
-		if test.want == "" {
-			if boxes := problemBoxes(html); len(boxes) > 0 {
-				t.Errorf("%s: got the problems %q, want none", name, boxes)
-			}
-			continue
-		}
-		const want = "Degraded, but prices are still being signed. 3 of 4 members online. 1 problem"
-		if got := words(between(html, `role="status">`, "</p>")); got != want {
-			t.Errorf("%s: got the headline %q, want %q", name, got, want)
-		}
-		if got := words(between(between(html, `id="problems"`, "</section>"), "<h3>", "</h3>")); got != test.want {
-			t.Errorf("%s: got the problem %q, want %q", name, got, test.want)
-		}
-		if got, want := strings.Contains(html, "check again in a minute"), f.checks[0].State == health.OK; got != want {
-			t.Errorf("%s: the page advises to wait: %t, want %t", name, got, want)
-		}
-		if strings.Contains(between(html, `id="passing"`, "</details>"), "members_heard") {
-			t.Errorf("%s: members_heard is also listed as passed", name)
 		}
 	}
 }

@@ -97,7 +97,7 @@ func renderProof(ctx context.Context, n api.Node, id signing.Digest, f *files) (
 
 // addNodes lists the round's members, and any other node that observed or signed the price.
 func (p *proofPage) addNodes(ctx context.Context, n api.Node, policy *consensus.Policy) {
-	network := n.Network()
+	network := n.Report().Network
 	tables := roundTables{p.Row.Pair, p.Format, &network}
 	rounds, err := n.Rounds(ctx, history.Query{Pair: p.Row.Pair, Round: new(p.Row.Round())})
 	if err != nil {

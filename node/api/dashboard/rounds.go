@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
@@ -90,7 +91,7 @@ func (o observer) IsFaulty() bool { return o.Flag != "" || o.Node.OfflineStatus 
 type roundTables struct {
 	pair    price.Pair
 	format  priceFormat
-	network *members.Network
+	network *health.Network
 }
 
 // list builds the rounds, newest first, and marks the runs among them.

@@ -1,5 +1,5 @@
-// Package metrics defines a node's Prometheus metrics. metrics.go counts events as they happen, and scrape.go reads the
-// node's state at each scrape.
+// Package metrics defines a node's Prometheus metrics: metrics.go counts events as they happen, and scrape.go renders the
+// health report at each scrape. It may use that report, the settings and gossip's counters, but no disk or database.
 package metrics
 
 import (

@@ -7,10 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/gossip-price/gossip-price/consensus/store/writer"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/history"
@@ -67,37 +65,22 @@ func CheckCollector(board *health.Board) prometheus.Collector {
 	})
 }
 
-// Node holds the components that a scrape reads.
-type Node struct {
-	Checks     *health.Board
-	Gossip     *gossip.Network
-	History    *history.History
-	Writer     *writer.Writer
-	TopicPeers func() []peer.ID
-	Survey     func() members.Network
-}
-
-// nodeReader computes the metrics that depend on a node's components.
-type nodeReader struct {
-	*Metrics
-	Node
-}
-
 // Watch registers the metrics that are computed at scrape time. Call it once, when the node is assembled.
-func (m *Metrics) Watch(node Node) {
-	n := nodeReader{Metrics: m, Node: node}
-	m.registerer.MustRegister(
-		collectorFunc(m.readLastRounds),
-		collectorFunc(m.readMissedRounds),
-		collectorFunc(m.readStart),
-		collectorFunc(n.readSettings),
-		collectorFunc(n.readTraffic),
-		collectorFunc(n.readReadiness),
-		collectorFunc(n.readOutbox),
-		collectorFunc(n.readHalts),
-		collectorFunc(n.readSources),
-		collectorFunc(n.readMembers),
-	)
+func (m *Metrics) Watch(board *health.Board, network *gossip.Network) {
+	m.registerer.MustRegister(collectorFunc(func(s scrape) {
+		m.readLastRounds(s)
+		m.readMissedRounds(s)
+		m.readStart(s)
+		m.readSettings(s)
+		readTraffic(s, network)
+
+		report := board.Report()
+		readReadiness(s, report)
+		readOutbox(s, report)
+		m.readHalts(s, report)
+		m.readSources(s, report)
+		m.readMembers(s, report.Network.WithParticipation())
+	}))
 }
 
 func (m *Metrics) readLastRounds(s scrape) {
@@ -131,23 +114,22 @@ func (m *Metrics) readStart(s scrape) {
 }
 
 // readSettings exports the settings that alert rules use as thresholds.
-func (n nodeReader) readSettings(s scrape) {
-	s.gauge("round_seconds", n.settings.FetchPriceInterval.Seconds(),
+func (m *Metrics) readSettings(s scrape) {
+	s.gauge("round_seconds", m.settings.FetchPriceInterval.Seconds(),
 		"Round length (GP_FETCHPRICEINTERVAL).")
-	s.gauge("settle_seconds", n.settings.SettlePeriod.Seconds(),
+	s.gauge("settle_seconds", m.settings.SettlePeriod.Seconds(),
 		"Delay between a price's last signature and its database write (GP_SETTLEPERIOD).")
-	s.gauge("flush_seconds", n.settings.FlushInterval.Seconds(),
+	s.gauge("flush_seconds", m.settings.FlushInterval.Seconds(),
 		"Interval between database writes (GP_FLUSHINTERVAL).")
-	s.gauge("clock_skew_seconds", n.settings.ClockSkew.Seconds(),
+	s.gauge("clock_skew_seconds", m.settings.ClockSkew.Seconds(),
 		"Maximum allowed clock difference between nodes (GP_CLOCKSKEW).")
-	s.gauge("roster_quorum", float64(n.policy.At(n.now()).Quorum),
+	s.gauge("roster_quorum", float64(m.policy.At(m.now()).Quorum),
 		"Signatures that a price needs in the current round.")
-	s.gauge("roster_members", float64(len(n.policy.At(n.now()).Members)),
+	s.gauge("roster_members", float64(len(m.policy.At(m.now()).Members)),
 		"Members in the current round (GP_SIGNERS), or 0 in an open network.")
 }
 
-func (n nodeReader) readTraffic(s scrape) {
-	network := n.Gossip
+func readTraffic(s scrape, network *gossip.Network) {
 	counts := network.Counts()
 	for cause, count := range counts.Causes() {
 		s.with("cause", cause).counter("messages_total", float64(count),
@@ -159,42 +141,41 @@ func (n nodeReader) readTraffic(s scrape) {
 		"Peers banned for flooding or invalid messages.")
 	s.gauge("peer_score_lowest", network.LowestScore(),
 		"Lowest peer score. 0 is normal, and a peer is banned at -5.")
-	s.gauge("peers", float64(len(n.TopicPeers())),
-		"Connected peers that subscribe to the gossip topics.")
 	for topic, count := range network.Meshes() {
 		s.with("topic", path.Base(topic)).gauge("mesh_peers", float64(count),
 			"Peers in each topic's mesh, which receive its messages directly.")
 	}
 }
 
-func (n nodeReader) readReadiness(s scrape) {
-	s.gauge("roster_grace", oneIf(n.Checks.InRosterGrace()),
+func readReadiness(s scrape, r *health.Report) {
+	s.gauge("peers", float64(r.Peers),
+		"Connected peers that subscribe to the gossip topics.")
+	s.gauge("roster_grace", oneIf(r.InRosterGrace),
 		"1 during the first hour after this node left the network or missed a roster change.")
-	s.gauge("ready", oneIf(len(n.Checks.Ready()) == 0),
+	s.gauge("ready", oneIf(len(r.Failing()) == 0),
 		"1 if no health check is failing. Unlike /readyz, it ignores that a member has left.")
 }
 
-func (n nodeReader) readOutbox(s scrape) {
-	writing := n.Writer.State()
+func readOutbox(s scrape, r *health.Report) {
 	var age time.Duration
-	if writing.Backlog.Waiting > 0 {
-		age = max(0, n.now().Sub(writing.Backlog.Since))
+	if r.Backlog.Waiting > 0 {
+		age = max(0, r.Now.Sub(r.Backlog.Due)+r.Settle)
 	}
-	s.gauge("outbox_certificates", float64(writing.Backlog.Waiting),
+	s.gauge("outbox_certificates", float64(r.Backlog.Waiting),
 		"Pending prices: signed, but not yet seen in the database by this node.")
 	s.gauge("outbox_oldest_seconds", age.Seconds(),
 		"Age of the oldest pending price, or 0 if there is none.")
-	s.gauge("false_rows", float64(len(writing.False)),
+	s.gauge("false_rows", float64(len(r.FalseRows)),
 		"Invalid rows that this node has found in the database.")
 }
 
-func (n nodeReader) readHalts(s scrape) {
+func (m *Metrics) readHalts(s scrape, r *health.Report) {
 	halted := map[string]float64{}
-	for _, pair := range n.policy.Pairs[:min(len(n.policy.Pairs), maxSeries+1)] {
-		halted[n.pairLabel(pair)] = 0
+	for _, pair := range m.policy.Pairs[:min(len(m.policy.Pairs), maxSeries+1)] {
+		halted[m.pairLabel(pair)] = 0
 	}
-	for _, halt := range n.History.Halts() {
-		halted[n.pairLabel(halt.Pair)]++
+	for _, halt := range r.Halts {
+		halted[m.pairLabel(halt.Pair)]++
 	}
 	for label, count := range halted {
 		s.with("pair", label).gauge("halted", count,
@@ -202,14 +183,14 @@ func (n nodeReader) readHalts(s scrape) {
 	}
 }
 
-func (n nodeReader) readSources(s scrape) {
-	s.counter("disagreements_total", float64(n.History.Own().Disagreements),
+func (m *Metrics) readSources(s scrape, r *health.Report) {
+	s.counter("disagreements_total", float64(r.Own.Disagreements),
 		"Prices observed by this node that were more than GP_MAXDEVIATION from a median that a quorum agreed on.")
 	states := map[string]history.SourceState{}
-	for _, state := range n.History.Sources() {
+	for _, state := range r.Sources {
 		states[state.Source] = state
 	}
-	for _, name := range n.settings.Feeds.Names(n.settings.Sources) {
+	for _, name := range m.settings.Feeds.Names(m.settings.Sources) {
 		state := states[name]
 		of := s.with("source", name)
 		of.gauge("source_distance_ratio", float64(state.Distance)/1e6, // from ppm
@@ -218,7 +199,7 @@ func (n nodeReader) readSources(s scrape) {
 			"Consecutive rounds in which a source returned no price, or an outlier, for a pair.")
 		of.gauge("source_frozen", oneIf(state.Frozen != ""),
 			"1 if one of a source's prices has not changed for at least an hour and at least six rounds.")
-		of.gauge("source_silent", oneIf(n.isSilent(name) && state.Rounds > 0), // Rounds ignores halted pairs
+		of.gauge("source_silent", oneIf(m.isSilent(name) && state.Rounds > 0), // Rounds ignores halted pairs
 			"1 if every request to a source failed in the last round in which it was queried.")
 	}
 }
@@ -230,8 +211,7 @@ func oneIf(condition bool) float64 {
 	return 0
 }
 
-func (n nodeReader) readMembers(s scrape) {
-	network := n.Survey()
+func (m *Metrics) readMembers(s scrape, network health.Network) {
 	var offset float64
 	if network.Clock.Offset != nil {
 		offset = float64(*network.Clock.Offset) / 1000 // from milliseconds
@@ -244,11 +224,11 @@ func (n nodeReader) readMembers(s scrape) {
 	s.gauge("members_mismatched", float64(network.Mismatched),
 		"Members that the safety margin leaves out, because their roster or settings differ from this node's.")
 
-	problems := map[members.Kind]float64{}
+	problems := map[health.Kind]float64{}
 	for _, problem := range network.Problems {
 		problems[problem.Kind]++
 	}
-	for _, kind := range members.Kinds() {
+	for _, kind := range health.Kinds() {
 		s.with("kind", string(kind)).gauge("findings", problems[kind],
 			"Network problems that this node currently sees, by kind.")
 	}
@@ -256,7 +236,7 @@ func (n nodeReader) readMembers(s scrape) {
 	known := map[string]float64{}
 	alive := map[string]float64{}
 	for _, member := range network.Members {
-		label := n.memberLabel(member.Address)
+		label := m.memberLabel(member.Address)
 		known[label]++
 		if member.Alive {
 			alive[label]++

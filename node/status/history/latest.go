@@ -72,16 +72,46 @@ func (h *History) Latest(pair price.Pair, now time.Time) (latest Latest, ok bool
 	if round == 0 {
 		return Latest{Halted: rounds.isHalted()}, false
 	}
-	var newest priceRow
-	if a := firstCertified(inRound(h.attempts, round), pair); a != nil {
-		newest = a.priceRow(h.policy.Network, pair)
-	} else {
-		newest = h.evictedRows[pair] // the attempt was evicted
-	}
+	newest := h.newestRow(pair, round)
 	latest = LatestOf(&h.policy, newest.row, now)
 	latest.Stored, latest.Halted = newest.stored, rounds.isHalted()
 	latest.Stale = latest.Stale || h.unconfirmed(pair, now)
 	return latest, true
+}
+
+// newestRow returns a pair's row for round, which must be the latest one with a certificate.
+func (h *History) newestRow(pair price.Pair, round consensus.Round) priceRow {
+	if a := firstCertified(inRound(h.attempts, round), pair); a != nil {
+		return a.priceRow(h.policy.Network, pair)
+	}
+	return h.evictedRows[pair] // the attempt was evicted
+}
+
+// Overdue is a pair whose price is stale or missing, although it isn't halted.
+type Overdue struct {
+	Pair     price.Pair
+	Observed time.Time // zero if the pair has no price yet
+}
+
+// Overdue returns the overdue pairs, sorted. Unlike Latest, it builds no row for the others.
+func (h *History) Overdue(now time.Time) (list []Overdue) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for i, pair := range h.policy.Pairs {
+		switch newest := &h.newest[i]; {
+		case newest.isHalted():
+		case newest.certified == 0:
+			list = append(list, Overdue{Pair: pair})
+		case isStale(&h.policy, newest.certified, now) || h.unconfirmed(pair, now):
+			list = append(list, Overdue{Pair: pair, Observed: h.newestRow(pair, newest.certified).row.ObservedTime.Time})
+		}
+	}
+	return list
+}
+
+// isStale reports whether a newer price than that of round is overdue.
+func isStale(policy *consensus.Policy, round consensus.Round, now time.Time) bool {
+	return !now.Before(round.Start().Add(policy.LongestPause() + policy.Interval + policy.ClockSkew))
 }
 
 // LatestStored returns the value of Latest.Stored without the cost of building a row. ok is false if the pair
@@ -103,14 +133,13 @@ func (h *History) LatestStored(pair price.Pair) (stored, ok bool) {
 
 // LatestOf converts a row to a Latest as of now. It leaves Stored false.
 func LatestOf(policy *consensus.Policy, row consensus.Row, now time.Time) Latest {
-	staleAt := row.RoundTime.Add(policy.LongestPause() + policy.Interval + policy.ClockSkew)
 	nextRound := policy.RoundAt(now).Start().Add(policy.Interval)
 	return Latest{
 		Pair:      row.Pair,
 		Price:     row.Price,
 		RoundTime: row.RoundTime,
 		Age:       now.Sub(row.ObservedTime.Time).Milliseconds(),
-		Stale:     !now.Before(staleAt),
+		Stale:     isStale(policy, row.Round(), now),
 		Lowest:    row.Lowest,
 		Highest:   row.Highest,
 		Spread:    row.Price.Parts(row.Lowest, row.Highest),

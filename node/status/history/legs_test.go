@@ -24,7 +24,7 @@ func (f *fetcher) repeat(rounds int, quotes func() []price.Quote) {
 
 func (f *fetcher) check() health.Check {
 	policy := consensus.Policy{MaxDeviation: 10_000}
-	return health.Judge("sources", health.Snapshot{Policy: policy, Sources: f.Sources(), Thin: f.Thin()})
+	return health.JudgeOne("sources", health.Snapshot{Policy: policy, Sources: f.Sources(), Thin: f.Thin()})
 }
 
 // BTC-USD is signed, and the leg of ETH-USD has the same symbols, as a coin and a national currency can. An overloaded

@@ -16,11 +16,20 @@ import (
 // current to a node whose clock is far behind.
 
 const (
-	// minSkew is the floor for GP_CLOCKSKEW when comparing clocks, to allow for heartbeat latency.
-	minSkew = 2 * time.Second
+	// MinSkew is the floor for GP_CLOCKSKEW when comparing clocks, to allow for heartbeat latency.
+	MinSkew = 2 * time.Second
 	// maxReadings limits the readings kept per member.
 	maxReadings = 16
 )
+
+// Clock compares this node's clock with the other members' clocks.
+type Clock struct {
+	// Offset is this node's clock minus the median of the other members' clocks. It is nil if too few members
+	// are online or, if this node's clock is ahead, directly connected (rule 8.9).
+	Offset *int64 `json:"offset"`
+	// Compared is the number of other clocks.
+	Compared int `json:"compared"`
+}
 
 // reading is how far a member's clock seemed to be ahead of this node's when a heartbeat arrived.
 type reading struct {
@@ -29,7 +38,7 @@ type reading struct {
 }
 
 // inWindow reports whether t is so recent that an honest member's next heartbeat may not have arrived yet.
-func (m *Members) inWindow(now, t time.Time) bool { return now.Sub(t).Abs() < m.interval()+minSkew }
+func (m *Members) inWindow(now, t time.Time) bool { return now.Sub(t).Abs() < m.interval()+MinSkew }
 
 // noteArrival treats a member as newly connected if its heartbeats resume after a pause. They may have waited in a
 // dead connection, and no copy need have overtaken them (rule 5.3).
@@ -60,8 +69,27 @@ func (m *Members) trustedOffset(now time.Time, h *heartbeat) *int64 {
 		offset = h.readings[i].offset
 	}
 	heardDirectly := !h.connectedSince.IsZero() && !m.inWindow(now, h.connectedSince)
-	if !heardDirectly && offset < -minSkew/2 {
+	if !heardDirectly && offset < -MinSkew/2 {
 		return nil
 	}
 	return new(offset.Milliseconds())
+}
+
+// compareClocks compares this node's clock with the median of the other members' clocks.
+func (m *Members) compareClocks(now time.Time) Clock {
+	var offsets []int64
+	for _, h := range m.heard {
+		if offset := m.trustedOffset(now, h); offset != nil && m.arrivedRecently(now, h) {
+			offsets = append(offsets, *offset)
+		}
+	}
+	if len(offsets) < max(2, m.policy.At(now).Quorum-1) {
+		return Clock{Compared: len(offsets)}
+	}
+	slices.Sort(offsets)
+	lower := offsets[(len(offsets)-1)/2]
+	upper := offsets[len(offsets)/2]
+	// Any value between the two is a median. The one nearest to zero avoids blaming this node in a tie.
+	median := max(lower, min(upper, 0))
+	return Clock{Offset: new(-median), Compared: len(offsets)}
 }

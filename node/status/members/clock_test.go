@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // tick advances the time by a second, and delivers a heartbeat from each member in sent, with its timestamp off by
 // the given amount. It returns node 0's view, with connections to the members in connected.
-func (n *testNetwork) tick(sent map[int]time.Duration, connected ...int) members.Network {
+func (n *testNetwork) tick(sent map[int]time.Duration, connected ...int) health.Network {
 	n.t.Helper()
 	n.now = n.now.Add(time.Second)
 	for i, off := range sent {
@@ -56,7 +57,7 @@ func TestDelayedAndReplayedHeartbeatsBlameNoHonestClock(t *testing.T) {
 					t.Fatalf("second %d: got an own clock offset of %d ms, want 0 or none", second, *offset)
 				}
 				for _, p := range view.Problems {
-					if p.Kind == members.WrongClock && p.Members[0] != n.address(3) {
+					if p.Kind == health.WrongClock && p.Members[0] != n.address(3) {
 						t.Fatalf("second %d: got %q, want only member 3 to be blamed", second, p.Text)
 					}
 				}
@@ -70,7 +71,7 @@ func TestWrongClockAndItsCorrectionShowPromptly(t *testing.T) {
 	n := newNetwork(t, 4, false)
 	second := 0
 	for _, ahead := range []time.Duration{9 * time.Second, 0, -9 * time.Second, 0, 3 * time.Second, 0} {
-		var view members.Network
+		var view health.Network
 		for range 18 {
 			var sent map[int]time.Duration
 			if second%15 == 0 {

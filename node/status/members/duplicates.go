@@ -7,7 +7,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // A run is the lifetime of one process, identified by the start time in its status heartbeats. Two runs with
@@ -35,7 +34,7 @@ func (m *Members) overlapping(now time.Time, a signing.Address) []*heartbeat {
 	// delayed message.
 	overlaps := func(x, y *heartbeat) bool {
 		arrivedLater := a == m.self || !x.arrived.Before(y.firstArrived)
-		return arrivedLater && x.Clock.Sub(y.started()) > max(m.policy.ClockSkew, minSkew)
+		return arrivedLater && x.Clock.Sub(y.started()) > max(m.policy.ClockSkew, MinSkew)
 	}
 	if !overlaps(last, other) || !overlaps(other, last) {
 		return nil
@@ -43,24 +42,19 @@ func (m *Members) overlapping(now time.Time, a signing.Address) []*heartbeat {
 	return []*heartbeat{last, other}
 }
 
-func (m *Members) checkDuplicates(found findings, now time.Time) {
+// Duplicate is a key that two nodes are running with.
+type Duplicate struct {
+	Address signing.Address
+	Started [2]time.Time // if this node is one of the two, it comes first
+}
+
+func (m *Members) findDuplicates(now time.Time) (found []Duplicate) {
 	for _, a := range slices.SortedFunc(maps.Keys(m.otherRuns), signing.Address.Compare) {
-		runs := m.overlapping(now, a)
-		if runs == nil {
-			continue
+		if runs := m.overlapping(now, a); runs != nil {
+			found = append(found, Duplicate{Address: a, Started: [2]time.Time{runs[0].started(), runs[1].started()}})
 		}
-		first, second := runs[0].started(), runs[1].started()
-		if a == m.self {
-			found.add(DuplicateKey, a, "another node is running with the same key as this one (%s): it started at %s, "+
-				"and this node at %s", m.label(a), input.FormatTime(second), input.FormatTime(first))
-			continue
-		}
-		if first.After(second) {
-			first, second = second, first
-		}
-		found.add(DuplicateKey, a, "%s is running twice: two nodes with the same key started at %s and %s",
-			m.label(a), input.FormatTime(first), input.FormatTime(second))
 	}
+	return found
 }
 
 // Duplicate takes a message that was passed to Receive. If another node is running with the same key, it

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
@@ -94,13 +95,13 @@ func TestMemberIsDoubtedIfItsOnlyPeerRunsTwice(t *testing.T) {
 			}
 			n.beat(status)
 			_ = n.Receive(n.now, n.heartbeat(0, 0, nil)) // from the second copy
-			if doubt := n.Network(n.now, nil).Members[3].Doubt; (doubt != "") != test.doubted {
+			if doubt := n.Network(n.now, nil).Doubts[n.address(3)]; (doubt != "") != test.doubted {
 				t.Errorf("got the doubt %q, want doubted = %t", doubt, test.doubted)
 			}
 
 			n.now = n.now.Add(61 * time.Second)
 			n.beat(status)
-			if doubt := n.Network(n.now, nil).Members[3].Doubt; doubt != "" {
+			if doubt := n.Network(n.now, nil).Doubts[n.address(3)]; doubt != "" {
 				t.Errorf("got the doubt %q after the second copy stopped, want none", doubt)
 			}
 		})
@@ -108,6 +109,6 @@ func TestMemberIsDoubtedIfItsOnlyPeerRunsTwice(t *testing.T) {
 }
 
 func (n *testNetwork) reportsDuplicate() bool {
-	isDuplicate := func(p members.Problem) bool { return p.Kind == members.DuplicateKey }
+	isDuplicate := func(p health.Problem) bool { return p.Kind == health.DuplicateKey }
 	return slices.ContainsFunc(n.Network(n.now, nil).Problems, isDuplicate)
 }

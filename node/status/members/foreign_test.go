@@ -8,6 +8,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/wire"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
@@ -21,12 +22,12 @@ func TestIncompatibleMemberIsNotReportedOffline(t *testing.T) {
 		{Address: n.address(2), OtherNetwork: true, Text: "2 is in the network blue"},
 		{Address: bootstrap, Protocol: 1, Text: "a bootstrap node speaks protocol 1"},
 	}
-	n.SetForeign(foreign)
+	n.foreign = foreign
 	now := n.Network(n.now, nil).Problems
-	if len(now) != 2 || now[0].Kind != members.Protocol || now[1].Kind != members.Protocol {
+	if len(now) != 2 || now[0].Kind != health.Protocol || now[1].Kind != health.Protocol {
 		t.Errorf("initial problems = %+v, want two about the protocol", now)
 	}
-	var network members.Network
+	var network health.Network
 	for range 8 {
 		n.now = n.now.Add(15 * time.Second)
 		own := n.own(0)
@@ -36,12 +37,12 @@ func TestIncompatibleMemberIsNotReportedOffline(t *testing.T) {
 		n.want(n.heartbeat(3, 0, nil), nil)
 		network = n.Network(n.now, nil)
 	}
-	got := map[string]members.Kind{}
+	got := map[string]health.Kind{}
 	for _, p := range network.Problems {
 		got[p.Text] = p.Kind
 	}
-	if len(network.Problems) != 3 || got[foreign[0].Text] != members.Protocol || got[foreign[1].Text] != members.Settings ||
-		got[foreign[2].Text] != members.Protocol {
+	if len(network.Problems) != 3 || got[foreign[0].Text] != health.Protocol || got[foreign[1].Text] != health.Settings ||
+		got[foreign[2].Text] != health.Protocol {
 		t.Errorf("problems = %+v, want one for each incompatible peer and no others", network.Problems)
 	}
 	for i, want := range [][]uint32{{2}, {3}, nil, {2}} {
@@ -56,7 +57,7 @@ func TestIncompatibleMemberIsNotReportedOffline(t *testing.T) {
 		}
 	}
 
-	n.SetForeign(nil) // the members were upgraded, and their settings corrected
+	n.foreign = nil // the members were upgraded, and their settings corrected
 	n.now = n.now.Add(15 * time.Second)
 	n.beat(nil)
 	if left := n.Network(n.now, nil).Problems; len(left) > 0 {
@@ -72,9 +73,9 @@ func TestIncompatiblePeerProblemsAreCapped(t *testing.T) {
 	for i := range byte(100) {
 		foreign = append(foreign, members.Foreign{Address: signing.Address{i}, Protocol: 3, Text: "stranger"})
 	}
-	n.SetForeign(foreign)
+	n.foreign = foreign
 	problems := n.Network(n.now, nil).Problems
-	later := func(p members.Problem) bool { return p.Members[0][0] >= 8 }
+	later := func(p health.Problem) bool { return p.Members[0][0] >= 8 }
 	if len(problems) != 8 || slices.ContainsFunc(problems, later) {
 		t.Errorf("problems: %+v, want those of the first 8 strangers", problems)
 	}

@@ -1,13 +1,10 @@
-// Package members tracks a network's members through their status heartbeats. It does no I/O and reads no
-// clock: callers pass in the time. Rule numbers refer to docs/internals/protocol.md.
+// Package members tracks a network's members through their status heartbeats, and describes them without judging them.
+// It may use consensus and the verdicts of package agreement, but does no I/O and reads no clock.
 //
-// This package is implementation, and its exported names may change. Applications start at
-// [github.com/gossip-price/gossip-price/node/client].
-//
-// heartbeat.go creates and receives heartbeats. The other files derive state from each member's latest
-// heartbeat: whose turn it is to write to the database (store.go), member status (network.go), clocks (clock.go),
-// roster agreement (rosters.go), keys that are in use twice (duplicates.go), network problems (problems.go),
-// who would take part in the coming rounds (margin_doubts.go), and whether anyone needs forwarded messages (mesh.go).
+// heartbeat.go creates and receives heartbeats. The other files derive state from each member's latest heartbeat: whose
+// turn it is to write to the database (store.go), the view of the network (network.go and member.go), clocks (clock.go),
+// roster agreement (rosters.go), keys that are in use twice (duplicates.go), and whether anyone needs forwarded messages
+// (mesh.go). Rule numbers refer to docs/internals/protocol.md.
 package members
 
 import (
@@ -29,9 +26,6 @@ const (
 	maxForwarded = 3
 	// maxOpen limits the number of members tracked in an open network.
 	maxOpen = 256
-	// maxStrangers limits the foreign peers tracked in an open network, where anyone can connect with any
-	// number of keys.
-	maxStrangers = 8
 )
 
 // Members is a node's view of the members of its network. It is safe for concurrent use.
@@ -46,8 +40,6 @@ type Members struct {
 	term      roster.Term                    // as of own, for methods that aren't given a time
 	heard     map[signing.Address]*heartbeat // latest per admitted member; at most maxOpen in an open network
 	otherRuns map[signing.Address]*heartbeat // latest with a different start time than in heard or own
-	foreign   map[signing.Address]Foreign    // set by SetForeign; at most maxStrangers in an open network
-	firstSeen map[problemKey]time.Time       // when each current problem appeared; at most maxProblems
 }
 
 // heartbeat is a member's status heartbeat, plus timestamps from this node's clock.
@@ -80,7 +72,6 @@ func New(policy consensus.Policy, self signing.Address) *Members {
 		term:      policy.In(0),
 		heard:     map[signing.Address]*heartbeat{},
 		otherRuns: map[signing.Address]*heartbeat{},
-		firstSeen: map[problemKey]time.Time{},
 	}
 }
 
@@ -107,28 +98,4 @@ func (m *Members) interval() time.Duration {
 		members = len(m.heard) + 1
 	}
 	return shortestInterval * time.Duration(max(members, manyMembers)) / manyMembers
-}
-
-// Foreign is a gossip-price peer that can't join this network, because its protocol version or network name
-// differs.
-type Foreign struct {
-	Address      signing.Address
-	Protocol     int    // the peer's protocol version
-	OtherNetwork bool   // the network name differs, so the version is irrelevant
-	Text         string // a description of the mismatch
-}
-
-// SetForeign replaces the list of foreign peers, which must be ordered oldest first. Network reports them as
-// problems.
-func (m *Members) SetForeign(list []Foreign) {
-	if m.policy.Open() {
-		list = list[:min(len(list), maxStrangers)]
-	}
-	foreign := make(map[signing.Address]Foreign, len(list))
-	for _, f := range list {
-		foreign[f.Address] = f
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.foreign = foreign
 }

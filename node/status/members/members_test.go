@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
@@ -20,7 +21,25 @@ type testNetwork struct {
 	policy consensus.Policy
 	keys   []signing.Key // ascending by address
 	now    time.Time
+	*judgedMembers
+}
+
+// judgedMembers adds what package health makes of the facts.
+type judgedMembers struct {
 	*members.Members
+	policy  consensus.Policy
+	foreign []members.Foreign
+	last    *health.Report
+}
+
+func newMembers(policy consensus.Policy, self signing.Address) *judgedMembers {
+	return &judgedMembers{Members: members.New(policy, self), policy: policy}
+}
+
+func (m *judgedMembers) Network(now time.Time, connected []signing.Address) health.Network {
+	facts := m.Members.Network(now, connected, m.foreign...)
+	m.last = health.Judge(health.Snapshot{Now: now, Policy: m.policy, Self: facts.Self, Network: facts}, m.last)
+	return m.last.Network
 }
 
 func newNetwork(t *testing.T, size int, open bool) *testNetwork {
@@ -43,7 +62,7 @@ func newNetwork(t *testing.T, size int, open bool) *testNetwork {
 			n.policy.Roster = append(n.policy.Roster, k.Address())
 		}
 	}
-	n.Members = members.New(n.policy, n.keys[0].Address())
+	n.judgedMembers = newMembers(n.policy, n.keys[0].Address())
 	return n
 }
 
@@ -275,9 +294,9 @@ func TestHealthyNetworkReportsNoProblems(t *testing.T) {
 // A missing connection is reported only if observations are lost because of it.
 func TestMissingConnectionIsReportedOnlyWithLoss(t *testing.T) {
 	t.Parallel()
-	for received, want := range map[int][]members.Kind{16: nil, 0: {members.Disconnected, members.Receives}} {
+	for received, want := range map[int][]health.Kind{16: nil, 0: {health.Disconnected, health.Receives}} {
 		n := newNetwork(t, 4, false)
-		var kinds []members.Kind
+		var kinds []health.Kind
 		for range 4 {
 			n.beat(func(i int, o *members.Own) {
 				if i == 1 {
@@ -301,32 +320,32 @@ func TestEachFaultRaisesOneProblemUntilFixed(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name   string
-		kind   members.Kind
+		kind   health.Kind
 		change func(n *testNetwork, i int, o *members.Own)
 		want   string // a regular expression, in which NAME1 and NAME2 stand for members 1 and 2
 	}{
-		{"short setting", members.Settings, func(_ *testNetwork, i int, o *members.Own) {
+		{"short setting", health.Settings, func(_ *testNetwork, i int, o *members.Own) {
 			if i == 1 {
 				o.Settings["GP_FLUSHINTERVAL"] = "1m0s"
 			}
 		}, `^NAME1 .*GP_FLUSHINTERVAL.* 1m0s.*30s`},
-		{"long setting", members.Settings, func(_ *testNetwork, i int, o *members.Own) {
+		{"long setting", health.Settings, func(_ *testNetwork, i int, o *members.Own) {
 			o.Settings["GP_PAIRS"] = strings.Repeat("ETH-USD,", 20)
 			if i == 1 {
 				o.Settings["GP_PAIRS"] += "BTC-USD"
 			}
 		}, `^NAME1 .*GP_PAIRS\D*$`}, // no digits, so the hash of the value isn't shown
-		{"version with control characters", members.Version, func(_ *testNetwork, i int, o *members.Own) {
+		{"version with control characters", health.Version, func(_ *testNetwork, i int, o *members.Own) {
 			if i == 1 {
 				o.Version = "2.1\x1b[2J"
 			}
 		}, `^NAME1 .* 2\.1\?\[2J.* 2\.0`},
-		{"separate database", members.Store, func(n *testNetwork, i int, o *members.Own) {
+		{"separate database", health.Store, func(n *testNetwork, i int, o *members.Own) {
 			if i == 1 {
 				o.Store, o.Waiting, o.WaitingSince = "another", 1, n.now.Add(-10*time.Minute)
 			}
 		}, `^NAME1 .*database.* 10m0s`},
-		{"lost observations", members.Receives, func(n *testNetwork, i int, o *members.Own) {
+		{"lost observations", health.Receives, func(n *testNetwork, i int, o *members.Own) {
 			if i == 1 {
 				o.Received[n.address(2)] = 4
 			}
@@ -365,7 +384,7 @@ func TestEachFaultRaisesOneProblemUntilFixed(t *testing.T) {
 func TestOfflineMembersAndWrongClocksAreReported(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 6, false) // member 3 is never online, 4 has a wrong clock, and 5 goes offline
-	var problems []members.Problem
+	var problems []health.Problem
 	for i := range 8 {
 		own := n.own(0)
 		if _, err := n.Heartbeat(n.now, n.keys[0], &own); err != nil {
@@ -383,13 +402,13 @@ func TestOfflineMembersAndWrongClocksAreReported(t *testing.T) {
 		}
 		n.now = n.now.Add(15 * time.Second)
 	}
-	for pattern, kind := range map[string]members.Kind{
-		n.address(3).Short() + `.*offline\D*$`:        members.Silent, // never seen, so there is no time
-		n.address(5).Short() + `.*offline.*08:00:30Z`: members.Silent,
-		n.address(4).Short() + `.* 7s behind`:         members.WrongClock,
+	for pattern, kind := range map[string]health.Kind{
+		n.address(3).Short() + `.*offline\D*$`:        health.Silent, // never seen, so there is no time
+		n.address(5).Short() + `.*offline.*08:00:30Z`: health.Silent,
+		n.address(4).Short() + `.* 7s behind`:         health.WrongClock,
 	} {
 		want := regexp.MustCompile(pattern)
-		matches := func(p members.Problem) bool { return p.Kind == kind && want.MatchString(p.Text) }
+		matches := func(p health.Problem) bool { return p.Kind == kind && want.MatchString(p.Text) }
 		if !slices.ContainsFunc(problems, matches) {
 			t.Errorf("problems = %+v, want one of kind %v that matches %s", problems, kind, want)
 		}
@@ -403,7 +422,7 @@ func TestOfflineMembersAndWrongClocksAreReported(t *testing.T) {
 func TestOwnClockIsBlamedIfOthersAgree(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
-	var network members.Network
+	var network health.Network
 	for range 3 {
 		own := n.own(0)
 		if _, err := n.Heartbeat(n.now, n.keys[0], &own); err != nil {
@@ -491,7 +510,7 @@ func TestEqualProblemsAreOrderedByAddress(t *testing.T) {
 	for _, a := range n.policy.Roster[1:] {
 		foreign = append(foreign, members.Foreign{Address: a, Protocol: 3, Text: "speaks protocol 3"})
 	}
-	n.SetForeign(foreign)
+	n.foreign = foreign
 	var got []signing.Address
 	for _, p := range n.Network(n.now, nil).Problems {
 		got = append(got, p.Members...)

@@ -232,16 +232,13 @@ type Change struct {
 	Joining []signing.Address `json:"joining"`
 	Leaving []signing.Address `json:"leaving"`
 	Unaware []signing.Address `json:"unaware"` // current or joining members with a different roster
-	Unheard []signing.Address `json:"unheard"` // current or joining members that are offline
-	// Cost is by how much the change lowers the safety margin. It is 0 until the change is imminent.
-	Cost int `json:"-"`
+	Unheard []signing.Address `json:"unheard"` // current or joining members without a current heartbeat
 }
 
 // RosterSentences returns a human-readable description of the next change, and a notice if this node has left
 // the network. It returns nil if neither applies.
-func (n *Network) RosterSentences() []string { return n.Roster.sentences(n.Names) }
-
-func (r RosterStatus) sentences(names roster.Names) (list []string) {
+func (n *Network) RosterSentences() (list []string) {
+	r, names := n.Roster, n.Names
 	if !r.Left.IsZero() {
 		list = append(list, "This node left the network at "+global.RFC3339(r.Left.Time)+". You can stop it.")
 	}
@@ -254,7 +251,7 @@ func (r RosterStatus) sentences(names roster.Names) (list []string) {
 	list = appendNames(list, names, "Joining", c.Joining)
 	list = appendNames(list, names, "Leaving", c.Leaving)
 	list = appendNames(list, names, "Missing this change", c.Unaware)
-	list = appendNames(list, names, "Offline", c.Unheard)
+	list = appendNames(list, names, "Not heard from", c.Unheard)
 	if len(c.Unaware)+len(c.Unheard) == 0 {
 		list = append(list, "All members have this change.")
 	}
@@ -321,26 +318,28 @@ func (m *Members) describeNextChange(now time.Time, votes *vote) *Change {
 	}
 }
 
-// checkRosters reports nodes with a different roster. The roster whose final change is later counts as newer,
-// so all nodes, including the outdated one, agree on which node is outdated.
-func (m *Members) checkRosters(found findings, now time.Time, votes *vote) {
+// RosterConflict is a node whose roster differs from this node's, now or in the future. The roster whose final change is
+// later counts as newer, so all nodes, including the outdated one, agree on which node is outdated.
+type RosterConflict struct {
+	Address signing.Address
+	Newer   consensus.Round // the node's final change, if its roster is the newer one; otherwise 0
+	Missed  consensus.Round // the first current or future change that the node is missing, or 0
+	IsList  bool            // its GP_SIGNERS is not a file
+}
+
+func (m *Members) findConflicts(now time.Time, votes *vote) (found []RosterConflict) {
 	for _, a := range slices.SortedFunc(maps.Keys(votes.others), signing.Address.Compare) {
 		view := votes.others[a]
 		if votes.own.agreesAlways(view) {
 			continue
 		}
-		missed := m.firstUnknownChange(now, votes, view)
-		switch {
-		case view.lastChange > votes.own.lastChange:
-			found.add(OtherRoster, m.self, "%s (this node) is missing the roster change at %s, which %s has",
-				m.label(m.self), global.RFC3339(view.lastChange.Start()), m.label(a))
-		case missed != 0:
-			found.add(OtherRoster, a, "%s is missing the roster change at %s%s",
-				m.label(a), global.RFC3339(missed.Start()), listHint(view))
-		default:
-			found.add(OtherRoster, a, "%s has a different roster from this node%s", m.label(a), listHint(view))
+		conflict := RosterConflict{Address: a, Missed: m.firstUnknownChange(now, votes, view), IsList: !view.dated}
+		if view.lastChange > votes.own.lastChange {
+			conflict.Newer = view.lastChange
 		}
+		found = append(found, conflict)
 	}
+	return found
 }
 
 // firstUnknownChange returns the first current or future change that the other node is missing, or 0.
@@ -358,11 +357,4 @@ func (m *Members) firstUnknownChange(now time.Time, votes *vote, other *rosterVi
 		}
 	}
 	return 0
-}
-
-func listHint(view *rosterView) string {
-	if view.dated {
-		return ""
-	}
-	return " (its GP_SIGNERS is a list, not a file)"
 }

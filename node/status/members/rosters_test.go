@@ -10,26 +10,27 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // withFiles returns nodes that have exchanged heartbeats. Each has a roster file with all members and a quorum of 3,
 // followed by its own lines. In those, {1} and {2} stand for the next two rounds.
-func (n *testNetwork) withFiles(files ...string) []*members.Members {
+func (n *testNetwork) withFiles(files ...string) []*judgedMembers {
 	n.t.Helper()
 	dates := strings.NewReplacer(
 		"{1}", n.now.Add(5*time.Second).UTC().Format(time.RFC3339),
 		"{2}", n.now.Add(10*time.Second).UTC().Format(time.RFC3339),
 	)
 	base := "quorum=3\n" + strings.ReplaceAll(strings.Trim(fmt.Sprint(n.policy.Roster), "[]"), " ", "\n")
-	var nodes []*members.Members
+	var nodes []*judgedMembers
 	for i, lines := range files {
 		dated, err := roster.Parse(strings.NewReader(base+"\n"+dates.Replace(lines)), 0)
 		if err != nil {
 			n.t.Fatal(err)
 		}
 		policy := consensus.Policy{Network: "test", Interval: 5 * time.Second, Dated: dated}
-		nodes = append(nodes, members.New(policy, n.address(i)))
+		nodes = append(nodes, newMembers(policy, n.address(i)))
 	}
 	for i, sender := range nodes {
 		data, err := sender.Heartbeat(n.now, n.keys[i], new(n.own(i)))
@@ -159,7 +160,7 @@ func TestNodeMissingRosterChangeIsNamed(t *testing.T) {
 			t.Errorf("node %d: problems = %+v, want one saying that %s is missing the change", i, problems, late)
 		}
 	}
-	want := []string{`2100-01-01T00:00:00Z.* 4 of 5`, `(?i)missing\D*` + late + `\D*$`, `(?i)offline\D*` + n.address(4).Short() + `\D*$`}
+	want := []string{`2100-01-01T00:00:00Z.* 4 of 5`, `(?i)missing\D*` + late + `\D*$`, `(?i)not heard\D*` + n.address(4).Short() + `\D*$`}
 	matches := func(sentence, pattern string) bool { return regexp.MustCompile(pattern).MatchString(sentence) }
 	if got := new(nodes[1].Network(n.now, nil)).RosterSentences(); !slices.EqualFunc(got, want, matches) {
 		t.Errorf("Sentences = %q, want matches for %q", got, want)
@@ -180,7 +181,7 @@ func TestNamesFollowRoster(t *testing.T) {
 		return parsed
 	}
 	source := &struct{ roster.Source }{load("old")}
-	node := members.New(consensus.Policy{Network: "test", Interval: 5 * time.Second, Dated: source}, n.address(0))
+	node := newMembers(consensus.Policy{Network: "test", Interval: 5 * time.Second, Dated: source}, n.address(0))
 	node.Network(n.now, nil)
 	source.Source = load("bravo")
 	network := node.Network(n.now.Add(time.Minute), nil)
@@ -199,7 +200,7 @@ func TestNamesFollowRoster(t *testing.T) {
 
 // withDates returns node i with a roster of nodes 0 and 1, a quorum of 1, and any further lines. dates is appended to
 // node 1's line.
-func (n *testNetwork) withDates(i int, dates string, lines ...string) *members.Members {
+func (n *testNetwork) withDates(i int, dates string, lines ...string) *judgedMembers {
 	n.t.Helper()
 	lines = append(lines, "quorum=1", n.address(0).String(), n.address(1).String()+" "+dates)
 	dated, err := roster.Parse(strings.NewReader(strings.Join(lines, "\n")), 0)
@@ -208,11 +209,11 @@ func (n *testNetwork) withDates(i int, dates string, lines ...string) *members.M
 	}
 	policy := n.policy
 	policy.Dated = dated
-	return members.New(policy, n.address(i))
+	return newMembers(policy, n.address(i))
 }
 
 // deliver sends node 1's heartbeat from one node to another. The sender's clock may be ahead.
-func (n *testNetwork) deliver(from, to *members.Members, ahead time.Duration) {
+func (n *testNetwork) deliver(from, to *judgedMembers, ahead time.Duration) {
 	n.t.Helper()
 	data, err := from.Heartbeat(n.now.Add(ahead), n.keys[1], new(n.own(1)))
 	if err == nil {
@@ -264,7 +265,7 @@ func TestSignerListWithOtherMembersIsReported(t *testing.T) {
 	}
 	node.Network(n.now, nil)
 	problems := node.Network(n.now.Add(15*time.Second), nil).Problems
-	if len(problems) != 1 || problems[0].Kind != members.OtherRoster {
+	if len(problems) != 1 || problems[0].Kind != health.OtherRoster {
 		t.Errorf("problems = %+v, want one about a different roster", problems)
 	}
 }

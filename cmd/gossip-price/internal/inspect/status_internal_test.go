@@ -7,13 +7,14 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 func TestMembersAreListedByName(t *testing.T) {
 	t.Parallel()
-	network := &members.Network{Names: roster.Names{}}
+	network := &health.Network{Network: members.Network{Names: roster.Names{}}}
 	var attempt history.Attempt
 	for i, name := range []string{"node10", "zeta", "node2", "alpha"} {
 		address := signing.Address{byte(i + 1)}

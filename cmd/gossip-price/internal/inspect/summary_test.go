@@ -22,7 +22,7 @@ func TestPageAndStatusAgree(t *testing.T) { //nolint:paralleltest // see simulat
 		wantSummary(n.T, viewer, "Healthy")
 
 		n.Nodes[3].Stop()
-		simulation.Pass(3 * time.Second) // long before the members_heard check warns
+		simulation.Pass(3 * time.Second) // long before its last heartbeat expires
 		wantSummary(n.T, viewer, "Degraded, but prices are still being signed", "members_heard")
 		simulation.Pass(2 * time.Minute)
 		wantSummary(n.T, viewer, "Degraded, but prices are still being signed", "members_heard")

@@ -1,13 +1,57 @@
-package margin
+package health
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
+
+// standing is what a member contributes to one pair's safety margin.
+type standing int
+
+const (
+	faulty     standing = iota // it isn't helping the pair to its quorum
+	doubtful                   // it is helping, but may not take part in each coming round
+	dependable                 // it counts toward the margin
+)
+
+// scope is the period that a margin describes.
+type scope int
+
+const (
+	comingRounds scope = iota
+	thisRound
+)
+
+// standingOf decides whether a member counts toward a pair's safety margin, and gives the reason if it doesn't. The
+// verdict is the evidence about one round, and Network.Doubts is the evidence about the coming ones.
+func (n *Network) standingOf(m *members.Member, v *agreement.Verdict, s scope) (_ standing, reason string) {
+	priceFault := v.Fault(v.Of(m.Address))
+	switch {
+	case m.IsOffline():
+		return faulty, "is offline"
+	case priceFault != "":
+		return faulty, priceFault
+	case missesSignatures(v) && !hasSigned(m, v):
+		return faulty, "sent no signature"
+	case s == comingRounds && n.Doubts[m.Address] != "":
+		return doubtful, n.Doubts[m.Address]
+	}
+	return dependable, ""
+}
+
+// missesSignatures reports whether a quorum agreed on the price, but too few members signed it.
+func missesSignatures(v *agreement.Verdict) bool {
+	return v.Final && !v.Settled() && v.Agreeing >= v.Quorum && len(v.Signers) < v.Quorum
+}
+
+func hasSigned(m *members.Member, v *agreement.Verdict) bool {
+	return slices.ContainsFunc(v.Signers, func(s consensus.Signed) bool { return s.Signer == m.Address })
+}
 
 // headcount sorts the members by what they contribute to one pair.
 //
@@ -27,15 +71,15 @@ type exclusion struct {
 	reason string
 }
 
-func countHeads(n *members.Network, v *agreement.Verdict, s scope) (c headcount) {
+func countHeads(n *Network, v *agreement.Verdict, s scope) (c headcount) {
 	// In a small roster, a member that wasn't asked has joined since, and will observe from now on.
-	mayBeUnasked := (v.Open || len(n.Members) > consensus.MaxSigners) && IsConclusive(n, v) && !v.Halted
+	mayBeUnasked := (v.Open || len(n.Members) > consensus.MaxSigners) && n.IsConclusive(v) && !v.Halted
 	for i := range n.Members {
 		m := &n.Members[i]
 		if mayBeUnasked && v.Of(m.Address).Stance == agreement.NotAsked {
 			continue
 		}
-		switch kind, reason := standingOf(m, v, s); kind {
+		switch kind, reason := n.standingOf(m, v, s); kind {
 		case faulty:
 			c.faulty = append(c.faulty, exclusion{m, reason})
 		case doubtful:
@@ -56,7 +100,7 @@ func countHeads(n *members.Network, v *agreement.Verdict, s scope) (c headcount)
 func (c *headcount) counted() int { return min(c.working, len(c.dependable)) }
 
 // spare returns the margin that the number of members allows.
-func (c *headcount) spare(n *members.Network) int {
+func (c *headcount) spare(n *Network) int {
 	if c.working < n.Roster.Quorum {
 		return c.working - n.Roster.Quorum
 	}
@@ -64,17 +108,12 @@ func (c *headcount) spare(n *members.Network) int {
 }
 
 // required returns how many of today's members the coming rounds need.
-func required(n *members.Network) int {
-	if next := n.Roster.Next; next != nil {
-		return n.Roster.Quorum + next.Cost
-	}
-	return n.Roster.Quorum
-}
+func required(n *Network) int { return n.Roster.Quorum + n.changeCost }
 
 // failures returns the margin. It is lower than spare if a failure could move the median away from members that agree
 // with it now. For example, 99.1, 100, 100.9 and 100.9 are all within 1% of their median. Without the 100, the
 // median is 100.9, and only two members agree.
-func (c *headcount) failures(n *members.Network, v *agreement.Verdict) int {
+func (c *headcount) failures(n *Network, v *agreement.Verdict) int {
 	spare := c.spare(n)
 	if spare <= 0 {
 		return spare
@@ -95,7 +134,7 @@ func (c *headcount) failures(n *members.Network, v *agreement.Verdict) int {
 }
 
 // narrowestLimit returns the tolerance that every dependable member accepts. They differ while one is being changed.
-func (c *headcount) narrowestLimit(n *members.Network, v *agreement.Verdict) uint64 {
+func (c *headcount) narrowestLimit(n *Network, v *agreement.Verdict) uint64 {
 	limit := v.Limit
 	for _, i := range c.dependable {
 		limit = min(limit, cmp.Or(n.Members[i].AgreementLimit, limit))
@@ -104,7 +143,7 @@ func (c *headcount) narrowestLimit(n *members.Network, v *agreement.Verdict) uin
 }
 
 // countAgreeing counts the dependable members that would agree with a median, or whose price isn't known yet.
-func (c *headcount) countAgreeing(n *members.Network, v *agreement.Verdict, median price.Price, limit uint64) (count int) {
+func (c *headcount) countAgreeing(n *Network, v *agreement.Verdict, median price.Price, limit uint64) (count int) {
 	for _, i := range c.dependable {
 		if observed := v.Of(n.Members[i].Address).Price; observed.IsZero() || median.Within(observed, limit) {
 			count++

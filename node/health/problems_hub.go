@@ -1,4 +1,4 @@
-package margin
+package health
 
 import (
 	"math/bits"
@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // A hub is a member that the others need in order to reach each other. The network has a spare member then, but it
@@ -17,30 +15,13 @@ import (
 // the first ones after a start list only some connections.
 const hubGrace = 20 * time.Second
 
-// addHubs adds the lasting hubs to n.Problems.
-func (t *Tracker) addHubs(n *members.Network) {
-	hubs := findHubs(n)
-	firstSeen := map[signing.Address]time.Time{}
+func (f *finder) findHubs(n *Network) {
+	hubs := hubsOf(n)
 	for i := range n.Members {
-		if !hubs.has(i) {
-			continue
-		}
-		hub := n.Members[i].Address
-		since, isKnown := t.hubs[hub]
-		if !isKnown || since.After(n.Time.Time) { // the clock may have been set back
-			since = n.Time.Time
-		}
-		firstSeen[hub] = since
-		if n.Time.Sub(since) >= hubGrace {
-			n.Problems = append(n.Problems, members.Problem{
-				Kind:    members.Hub,
-				Members: []signing.Address{hub},
-				Text:    "the network depends on " + n.Names.Label(hub) + ": without it, too few members are connected to each other",
-				Since:   consensus.Time{Time: since},
-			})
+		if a := n.Members[i].Address; hubs.has(i) {
+			f.add(Hub, a, "the network depends on %s: without it, too few members are connected to each other", f.label(a))
 		}
 	}
-	t.hubs = firstSeen
 }
 
 // memberSet has a bit for each index into Network.Members.
@@ -55,15 +36,15 @@ func setOf(indexes ...int) (set memberSet) {
 
 func (s memberSet) has(i int) bool { return s&setOf(i) != 0 }
 
-// findHubs returns the members without which some pair's dependable members would have no connected quorum. Other
+// hubsOf returns the members without which some pair's dependable members would have no connected quorum. Other
 // members aren't relied on to forward messages, because a node with a wrong clock or roster doesn't.
-func findHubs(n *members.Network) (hubs memberSet) {
+func hubsOf(n *Network) (hubs memberSet) {
 	if len(n.Members) > consensus.MaxSigners { // each round has other observers
 		return 0
 	}
 	links := linksOf(n)
 	checked := map[memberSet]bool{}
-	verdicts := withoutHalted(Current(n))
+	verdicts := withoutHalted(n.Current())
 	for k, v := range verdicts {
 		if k > 0 && isAlike(v, verdicts[k-1]) {
 			continue
@@ -88,7 +69,7 @@ type links []memberSet
 
 // linksOf returns the connections that either end reports. Two members that report none at all are assumed to be
 // connected, because heartbeats list none in an open network, or if they predate a roster change.
-func linksOf(n *members.Network) links {
+func linksOf(n *Network) links {
 	peers := make(links, len(n.Members))
 	for i := range n.Members {
 		for k := range n.Members {

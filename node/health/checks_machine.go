@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
@@ -38,35 +37,35 @@ func machineRules() []Rule {
 	}}
 }
 
-func checkDisk(s *Snapshot) result {
-	free := s.Machine.Free >> 20
+func checkDisk(r *Report) result {
+	free := r.Machine.Free >> 20
 	switch {
-	case s.Machine.FreeErr != nil:
-		return warning("can't measure free disk space: %s", s.Machine.FreeErr).withAdvice(
+	case r.Machine.FreeErr != nil:
+		return warning("can't measure free disk space: %s", r.Machine.FreeErr).withAdvice(
 			"This node can't warn you before the disk fills up.",
 			"Check that GP_DATADIR is accessible and that its disk is responding.")
-	case s.Machine.Free < lowSpace:
+	case r.Machine.Free < lowSpace:
 		return warning("low disk space: %d MiB free in GP_DATADIR, %d MiB recommended", free, lowSpace>>20)
 	}
 	return ok("%d MiB free in GP_DATADIR", free)
 }
 
-func checkKeyFile(s *Snapshot) result {
-	switch err := s.Machine.KeyErr; {
+func checkKeyFile(r *Report) result {
+	switch err := r.Machine.KeyErr; {
 	case errors.Is(err, signing.ErrExposed):
 		return warning("%s", err)
 	case err != nil:
 		return warning("%s", err).withAdvice(
 			"The node is using the key it loaded at startup, but it won't restart without the file.",
 			"Restore the key file before you restart the node.")
-	case s.Machine.KeyFile == "":
+	case r.Machine.KeyFile == "":
 		return ok("the key comes from GP_PRIVATEKEY, GP_REMOTEKEY or a pipe")
 	}
-	return ok("%s has safe permissions", s.Machine.KeyFile)
+	return ok("%s has safe permissions", r.Machine.KeyFile)
 }
 
-func checkDatabaseRole(s *Snapshot) result {
-	m := &s.Machine
+func checkDatabaseRole(r *Report) result {
+	m := &r.Machine
 	switch {
 	case len(m.Missing) > 0:
 		return failing("the database user is missing privileges: %s", strings.Join(m.Missing, ", ")).withAdvice(
@@ -79,20 +78,6 @@ func checkDatabaseRole(s *Snapshot) result {
 				"GP_NODEDATABASEURL set. Then use that URL as GP_DATABASEURL.")
 	}
 	return ok("the database user has no excess privileges")
-}
-
-// Speed describes the node's load during the last attempt.
-type Speed struct {
-	Load   consensus.Load
-	Worked time.Duration // the node's processing time, including time spent waiting for a CPU
-}
-
-// Signer describes the KMS or HSM that holds the node's key. It is zero for a local key.
-type Signer struct {
-	Location string        // GP_REMOTEKEY
-	Err      error         // why the signer is down
-	Failures int           // among the last 16 signatures
-	Latency  time.Duration // average of the recent signatures
 }
 
 // speedRules check that the signer and the machine keep up with the rounds.
@@ -112,15 +97,15 @@ func speedRules() []Rule {
 	}}
 }
 
-func checkSigner(s *Snapshot) result {
-	v := judgeSigner(s)
-	v.subject = s.Signer.Location
+func checkSigner(r *Report) result {
+	v := judgeSigner(r)
+	v.subject = r.Signer.Location
 	return v
 }
 
-func judgeSigner(s *Snapshot) result {
-	signer, latency := &s.Signer, s.Signer.Latency.Round(time.Millisecond)
-	switch stage := s.Policy.Stage().Round(time.Millisecond); {
+func judgeSigner(r *Report) result {
+	signer, latency := &r.Signer, r.Signer.Latency.Round(time.Millisecond)
+	switch stage := r.Policy.Stage().Round(time.Millisecond); {
 	case signer.Location == "":
 		return ok("the key is in this node's memory")
 	case signer.Err != nil:
@@ -137,14 +122,14 @@ func judgeSigner(s *Snapshot) result {
 	return ok("%s takes %s per signature", signer.Location, latency)
 }
 
-func checkSpeed(s *Snapshot) result {
-	if s.Speed.Load.Skipped == 0 {
-		return ok("keeping up with %s rounds", s.Policy.Interval)
+func checkSpeed(r *Report) result {
+	if r.Speed.Load.Skipped == 0 {
+		return ok("keeping up with %s rounds", r.Policy.Interval)
 	}
 	detail := fmt.Sprintf("this machine is too slow for %s rounds: processing took %s",
-		s.Policy.Interval, s.Speed.Worked.Round(time.Millisecond))
-	pairs := len(s.Policy.Pairs)
-	if part := s.Speed.Load.Observed(pairs); part < pairs {
+		r.Policy.Interval, r.Speed.Worked.Round(time.Millisecond))
+	pairs := len(r.Policy.Pairs)
+	if part := r.Speed.Load.Observed(pairs); part < pairs {
 		return warning("%s, observing about %d of %d pairs at a time", detail, part, pairs).withAdvice(
 			"To keep up, the node observes its pairs in rotation, so each pair skips some rounds.", "")
 	}

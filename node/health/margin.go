@@ -1,7 +1,4 @@
-// Package margin combines the recent verdicts with the members' current state. The results are the safety margin,
-// which is how many more members can fail before prices stop being signed, and each member's record.
-// standingOf decides which members count toward the margin.
-package margin
+package health
 
 import (
 	"cmp"
@@ -12,41 +9,36 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
+// The safety margin is how many more members can fail before prices stop being signed. It combines the recent verdicts
+// with the members' current state. standingOf decides which members count toward it.
+
 // ForPair returns a copy of n whose verdicts, margin and participation cover only one pair.
-func ForPair(n *members.Network, pair price.Pair) *members.Network {
+func (n *Network) ForPair(pair price.Pair) Network {
 	only := *n
-	only.Members, only.Verdicts = slices.Clone(n.Members), nil
+	only.Verdicts = nil
 	for _, round := range n.Verdicts {
 		if v := agreement.Find(round, pair); v != nil {
 			only.Verdicts = append(only.Verdicts, []agreement.Verdict{*v})
 		}
 	}
-	Summarize(&only)
-	return &only
+	only.Margin = only.weakest(only.Current())
+	return only.WithParticipation()
 }
 
-// Explain describes why a pair is getting no price, or returns "" if that isn't known.
-func Explain(n *members.Network, pair price.Pair) string {
-	if margin := ForPair(n, pair).Margin; margin.Failures < 0 {
+// explain describes why a pair is getting no price, or returns "" if that isn't known.
+func (n *Network) explain(pair price.Pair) string {
+	if margin := n.ForPair(pair).Margin; margin != nil && margin.Failures < 0 {
 		return margin.Text
 	}
 	return ""
 }
 
-// Summarize derives n.Margin and each member's participation from n.Verdicts.
-func Summarize(n *members.Network) {
-	current := Current(n)
-	n.Margin = Weakest(n, current)
-	addParticipation(n, current)
-}
-
 // Current returns, for each pair, the verdict that its safety margin is based on.
-func Current(n *members.Network) (current []*agreement.Verdict) {
+func (n *Network) Current() (current []*agreement.Verdict) {
 	if len(n.Verdicts) == 0 {
 		return nil
 	}
@@ -59,11 +51,11 @@ func Current(n *members.Network) (current []*agreement.Verdict) {
 // currentVerdict returns a pair's latest conclusive verdict. If that one has no quorum, or there is none, a newer
 // settled verdict is used instead, so that waiting for one member's observation doesn't look like an outage.
 // The last resort is the newest verdict.
-func currentVerdict(n *members.Network, pair int) *agreement.Verdict {
+func currentVerdict(n *Network, pair int) *agreement.Verdict {
 	var newestSettled *agreement.Verdict
 	for _, round := range slices.Backward(n.Verdicts) {
 		v := &round[pair]
-		switch isConclusive := IsConclusive(n, v); {
+		switch isConclusive := n.IsConclusive(v); {
 		case isConclusive && v.Settled():
 			return v
 		case isConclusive:
@@ -76,15 +68,15 @@ func currentVerdict(n *members.Network, pair int) *agreement.Verdict {
 }
 
 // IsConclusive reports whether a verdict is final, or is settled and waits only for members that are offline.
-func IsConclusive(n *members.Network, v *agreement.Verdict) bool {
+func (n *Network) IsConclusive(v *agreement.Verdict) bool {
 	return v.Final || v.Settled() && !slices.ContainsFunc(n.Members, func(m members.Member) bool {
-		return m.Online() && v.Of(m.Address).Stance == agreement.Pending
+		return !m.IsOffline() && v.Of(m.Address).Stance == agreement.Pending
 	})
 }
 
-// Weakest returns the lowest safety margin of the verdicts, or nil if there are none. Halted pairs count only if all
+// weakest returns the lowest safety margin of the verdicts, or nil if there are none. Halted pairs count only if all
 // pairs are halted.
-func Weakest(n *members.Network, verdicts []*agreement.Verdict) *members.Margin {
+func (n *Network) weakest(verdicts []*agreement.Verdict) *Margin {
 	if len(verdicts) == 0 {
 		return nil
 	}
@@ -104,16 +96,16 @@ type Tally struct {
 	Failures int // the safety margin
 }
 
-// OfRound returns the margin that one round had. Unlike Weakest, it counts the members that may not take part in the
+// TallyOf returns the margin that one round had. Unlike Network.Margin, it counts the members that may not take part in the
 // coming rounds, so it doesn't depend on their first status heartbeats. verdicts must not be empty.
-func OfRound(n *members.Network, verdicts []*agreement.Verdict) Tally {
+func (n *Network) TallyOf(verdicts []*agreement.Verdict) Tally {
 	v, _ := weakestPair(n, verdicts, thisRound)
 	count := countHeads(n, v, thisRound)
 	return Tally{Verdict: v, Asked: count.total, Agreeing: count.working, Failures: count.failures(n, v)}
 }
 
 // weakestPair returns the first verdict with the lowest margin, and how many others have the same margin.
-func weakestPair(n *members.Network, verdicts []*agreement.Verdict, s scope) (worst *agreement.Verdict, others int) {
+func weakestPair(n *Network, verdicts []*agreement.Verdict, s scope) (worst *agreement.Verdict, others int) {
 	verdicts = withoutHalted(verdicts)
 	var count headcount
 	var lowest int
@@ -146,9 +138,9 @@ func isAlike(a, b *agreement.Verdict) bool {
 }
 
 // assess returns one pair's safety margin, with a description.
-func assess(n *members.Network, v *agreement.Verdict) members.Margin {
+func assess(n *Network, v *agreement.Verdict) Margin {
 	quorum := n.Roster.Quorum
-	isConclusive := IsConclusive(n, v) && !v.Halted
+	isConclusive := n.IsConclusive(v) && !v.Halted
 	verb, basis := "agree on "+string(v.Pair), "as of round "+input.FormatClock(v.Round.Start())
 	switch {
 	case v.Halted:
@@ -184,17 +176,17 @@ func assess(n *members.Network, v *agreement.Verdict) members.Margin {
 	if len(details) > 0 {
 		text += " (" + strings.Join(details, "; ") + ")"
 	}
-	return members.Margin{Failures: failures, Text: text, Pair: v.Pair, Excluded: count.total - count.counted()}
+	return Margin{Failures: failures, Text: text, Pair: v.Pair, Excluded: count.total - count.counted()}
 }
 
 // reservations explains why a margin is lower than the number of working members suggests.
-func reservations(n *members.Network, v *agreement.Verdict, count *headcount) (texts []string) {
+func reservations(n *Network, v *agreement.Verdict, count *headcount) (texts []string) {
 	if len(count.doubtful) > 0 {
 		texts = append(texts, "not counted: "+describeExclusions(n, count.doubtful))
 	}
-	if next := n.Roster.Next; next != nil && next.Cost > 0 {
+	if n.changeCost > 0 {
 		texts = append(texts, fmt.Sprintf("the roster change at %s takes away %s",
-			input.FormatClock(next.Round.Time), global.Plural(next.Cost, "spare member")))
+			input.FormatClock(n.Roster.Next.Round.Time), global.Plural(n.changeCost, "spare member")))
 	}
 	if count.failures(n, v) < count.spare(n) {
 		texts = append(texts, fmt.Sprintf("after a further failure, too few prices may be within %s of the median",
@@ -203,17 +195,17 @@ func reservations(n *members.Network, v *agreement.Verdict, count *headcount) (t
 	return texts
 }
 
-func describeExclusions(n *members.Network, excluded []exclusion) string {
+func describeExclusions(n *Network, excluded []exclusion) string {
 	var texts []string
 	for _, e := range excluded {
 		texts = append(texts, n.Names.Label(e.member.Address)+" "+e.reason)
 	}
-	return health.Named(texts, ", ")
+	return Named(texts, ", ")
 }
 
-func hubNames(n *members.Network) (names []string) {
+func hubNames(n *Network) (names []string) {
 	for _, p := range n.Problems {
-		if p.Kind == members.Hub {
+		if p.Kind == Hub {
 			names = append(names, n.Names.Label(p.Members[0]))
 		}
 	}

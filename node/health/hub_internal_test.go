@@ -1,4 +1,4 @@
-package margin
+package health
 
 import (
 	"slices"

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // storeRules check a signed price's path through the journal to the database.
@@ -55,61 +54,61 @@ func storeRules() []Rule {
 // fullDisk is the free space, in bytes, below which a journal error is attributed to a full disk.
 const fullDisk = 1 << 20
 
-func checkJournal(s *Snapshot) result {
-	if s.Journal != nil {
-		return blameFullDisk(s, failing("can't write to the journal: %s", s.Journal))
+func checkJournal(r *Report) result {
+	if r.Journal != nil {
+		return blameFullDisk(r, failing("can't write to the journal: %s", r.Journal))
 	}
 	return ok("no errors")
 }
 
-func checkOutbox(s *Snapshot) result {
-	if s.Outbox != nil {
-		return blameFullDisk(s, failing("can't access pending prices in the journal: %s", s.Outbox))
+func checkOutbox(r *Report) result {
+	if r.Outbox != nil {
+		return blameFullDisk(r, failing("can't access pending prices in the journal: %s", r.Outbox))
 	}
 	return ok("no errors")
 }
 
-func blameFullDisk(s *Snapshot, v result) result {
-	if s.Machine.FreeErr == nil && s.Machine.Free < fullDisk {
+func blameFullDisk(r *Report, v result) result {
+	if r.Machine.FreeErr == nil && r.Machine.Free < fullDisk {
 		return v.withRemedy("The disk is full. Free up space on the GP_DATADIR volume.")
 	}
 	return v
 }
 
-func checkStore(s *Snapshot) result {
+func checkStore(r *Report) result {
 	switch {
-	case errors.As(s.Store, new(*net.OpError)), errors.As(s.Store, new(*net.DNSError)):
-		return failing("the database is unreachable: %s", s.Store).withRemedy(
+	case errors.As(r.Store, new(*net.OpError)), errors.As(r.Store, new(*net.DNSError)):
+		return failing("the database is unreachable: %s", r.Store).withRemedy(
 			"Check that the database in GP_DATABASEURL is running and reachable from this machine.")
-	case errors.As(s.Store, new(net.Error)): // includes context.DeadlineExceeded
-		return failing("the database is not responding: %s", s.Store).withRemedy(
+	case errors.As(r.Store, new(net.Error)): // includes context.DeadlineExceeded
+		return failing("the database is not responding: %s", r.Store).withRemedy(
 			"Check the database's load and locks, and the network path to it.")
-	case errors.Is(s.Store, global.ErrSchema):
-		return failing("the database is not set up: %s", s.Store).withRemedy(
+	case errors.Is(r.Store, global.ErrSchema):
+		return failing("the database is not set up: %s", r.Store).withRemedy(
 			"Apply the fix that the error names, as the database owner.")
-	case s.Store != nil:
-		return failing("database error: %s", s.Store)
-	case s.Backlog.Refused > 0:
+	case r.Store != nil:
+		return failing("database error: %s", r.Store)
+	case r.Backlog.Refused > 0:
 		return warning("the database rejected %s: %s",
-			global.Plural(s.Backlog.Refused, "price"), s.Backlog.Reason).withAdvice(
+			global.Plural(r.Backlog.Refused, "price"), r.Backlog.Reason).withAdvice(
 			"Rejected prices stay in the journal and are retried every hour.",
 			"Fix the constraint, trigger or missing partition that the error names.")
 	}
 	return ok("no errors")
 }
 
-func checkRows(s *Snapshot) result {
-	invalid := strings.Join(s.FalseRows, ", ")
-	unreadable := Named(s.Unreadable, ", ")
+func checkRows(r *Report) result {
+	invalid := strings.Join(r.FalseRows, ", ")
+	unreadable := Named(r.Unreadable, ", ")
 	switch {
-	case len(s.FalseRows) > 0 && len(s.Unreadable) > 0:
+	case len(r.FalseRows) > 0 && len(r.Unreadable) > 0:
 		return warning("the database contains invalid rows: %s; and unreadable rows: %s", invalid, unreadable).
 			withAdvice("Nodes ignore these rows, and each one can block the valid row with the same ID.", "")
-	case len(s.FalseRows) > 0:
+	case len(r.FalseRows) > 0:
 		return warning("the database contains invalid rows: %s", invalid).withAdvice(
 			"No quorum signed these rows. Nodes ignore them, but each one can block the valid row with the same ID.",
 			"Find out who has write access to the database, then delete these rows.")
-	case len(s.Unreadable) > 0:
+	case len(r.Unreadable) > 0:
 		return warning("the database contains unreadable rows: %s", unreadable).withAdvice(
 			"This node can't decode these rows. Prices with the same IDs stay pending until the rows are fixed.",
 			"Don't delete them: they may be valid. Compare them with other rows in SQL, and fix the bad value or "+
@@ -118,24 +117,24 @@ func checkRows(s *Snapshot) result {
 	return ok("no invalid rows found")
 }
 
-func checkHistory(s *Snapshot) result {
-	if len(s.Gaps) == 0 {
+func checkHistory(r *Report) result {
+	if len(r.Gaps) == 0 {
 		return ok("no gap found")
 	}
-	return warning("the history has a gap: prices are missing %s", Named(s.Gaps, ", ")).withRemedy(
+	return warning("the history has a gap: prices are missing %s", Named(r.Gaps, ", ")).withRemedy(
 		"Replace PEER_URL with the API address of another member or a mirror, and run this as the node's user, " +
-			"with its environment: " + s.GapCommand)
+			"with its environment: " + r.GapCommand)
 }
 
 // checkBacklog reports whether this node is storing prices. An outvoted node isn't (rule 9.5), even if none is
 // overdue, because it may be rejecting the prices that the new members sign. That case needs a roster problem too,
 // because a node that is joining or has left can be outvoted briefly by the few members that it hears.
-func checkBacklog(s *Snapshot) result {
-	overdue := unlessInGrace(checkOverdue)(s)
-	if !s.Network.Roster.Outvoted || overdue.state == OK && checkProblems(members.OtherRoster)(s).state == OK {
+func checkBacklog(r *Report) result {
+	overdue := unlessInGrace(checkOverdue)(r)
+	if !r.Network.Roster.Outvoted || overdue.state == OK && checkProblems(OtherRoster)(r).state == OK {
 		return overdue
 	}
-	v := warning("this node stores no prices while other members have a different roster: %s", checkOverdue(s).detail)
+	v := warning("this node stores no prices while other members have a different roster: %s", checkOverdue(r).detail)
 	if overdue.state == Failing {
 		v.state = Failing
 	}
@@ -145,26 +144,26 @@ func checkBacklog(s *Snapshot) result {
 
 // checkOverdue warns about overdue prices. It fails only if nothing at all is being stored, because a single
 // price that can't be stored must not make the node unready.
-func checkOverdue(s *Snapshot) result {
-	normal := normalDelay(s)
-	overdue := s.Now.Sub(s.Backlog.Due).Round(time.Second)
-	pending := global.Plural(s.Backlog.Waiting, "price") + " pending"
-	if s.Backlog.Due.IsZero() || overdue <= normal {
+func checkOverdue(r *Report) result {
+	normal := normalDelay(r)
+	overdue := r.Now.Sub(r.Backlog.Due).Round(time.Second)
+	pending := global.Plural(r.Backlog.Waiting, "price") + " pending"
+	if r.Backlog.Due.IsZero() || overdue <= normal {
 		return ok("%s", pending)
 	}
 	v := warning("%s: the oldest was due %s ago (up to %s is normal)", pending, overdue, normal)
-	if overdue > 2*normal && isStalled(s) {
+	if overdue > 2*normal && isStalled(r) {
 		idle := "yet"
-		if !s.Backlog.Stored.IsZero() {
-			idle = "for " + s.Now.Sub(s.Backlog.Stored).Round(time.Second).String()
+		if !r.Backlog.Stored.IsZero() {
+			idle = "for " + r.Now.Sub(r.Backlog.Stored).Round(time.Second).String()
 		}
 		v = failing("%s; nothing stored %s", v.detail, idle).withAdvice(
 			"No prices are reaching the database. They stay in the journal until they can be stored.", "")
 	}
 	switch {
-	case checkStore(s).state != OK:
+	case checkStore(r).state != OK:
 		v.remedy = "Fix the database problem that the store check reports."
-	case checkOutbox(s).state != OK:
+	case checkOutbox(r).state != OK:
 		v.remedy = "Fix the journal problem that the outbox check reports."
 	}
 	return v
@@ -173,12 +172,12 @@ func checkOverdue(s *Snapshot) result {
 // isStalled reports whether the overdue prices show that nothing is being stored, rather than that a few are
 // stuck. Either none is known to be stuck and they came after the last stored price, or even the longest
 // pause between prices has passed.
-func isStalled(s *Snapshot) bool {
-	b, normal := &s.Backlog, normalDelay(s)
-	stuck := b.Refused + len(s.FalseRows) + len(s.Unreadable)
-	return stuck == 0 && b.Stored.Sub(b.Due) < normal || s.Now.Sub(b.Stored) > 2*normal+s.Policy.LongestPause()
+func isStalled(r *Report) bool {
+	b, normal := &r.Backlog, normalDelay(r)
+	stuck := b.Refused + len(r.FalseRows) + len(r.Unreadable)
+	return stuck == 0 && b.Stored.Sub(b.Due) < normal || r.Now.Sub(b.Stored) > 2*normal+r.Policy.LongestPause()
 }
 
 // normalDelay returns how long a due price may stay pending: until this node's turn in the second flush
 // window after it became due.
-func normalDelay(s *Snapshot) time.Duration { return max(3*s.Flush, 30*time.Second) }
+func normalDelay(r *Report) time.Duration { return max(3*r.Flush, 30*time.Second) }

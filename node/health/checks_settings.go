@@ -13,7 +13,7 @@ import (
 // largeReports is the combined size, in bytes, of a quorum's reports above which report_size warns.
 const largeReports = 4 << 20
 
-// settingsRules use only a snapshot's Now, Policy and Self, so FromSettings can evaluate them.
+// settingsRules use only a snapshot's Now, Policy and Self, so FromSettingsAt can evaluate them.
 func settingsRules() []Rule {
 	return []Rule{{
 		Name:        DevelopmentKeyCheck,
@@ -51,63 +51,63 @@ func settingsRules() []Rule {
 	}}
 }
 
-func checkDevelopmentKey(s *Snapshot) result {
-	if DevelopmentKey(s.Self) {
-		return warning("%s uses a public development key", s.Self)
+func checkDevelopmentKey(r *Report) result {
+	if DevelopmentKey(r.Self) {
+		return warning("%s uses a public development key", r.Self)
 	}
-	return ok("%s is not a known development account", s.Self)
+	return ok("%s is not a known development account", r.Self)
 }
 
 // DevelopmentKey reports whether a is one of the first ten Anvil and Hardhat accounts, whose private keys are
 // public.
 func DevelopmentKey(a signing.Address) bool { return devkeys.Has(a) }
 
-func checkOpenNetwork(s *Snapshot) result {
-	if s.Policy.Open() {
+func checkOpenNetwork(r *Report) result {
+	if r.Policy.Open() {
 		return warning("open network: GP_SIGNERS is unset")
 	}
-	return ok("GP_SIGNERS lists %s", global.Plural(len(s.term().Members), "member"))
+	return ok("GP_SIGNERS lists %s", global.Plural(len(r.term().Members), "member"))
 }
 
-func checkMembership(s *Snapshot) result {
-	if first := s.Policy.JoinRound(s.Self, s.Now); first != 0 {
-		return ok("%s becomes a member at %s", s.Self, global.RFC3339(first.Start()))
+func checkMembership(r *Report) result {
+	if first := r.Policy.JoinRound(r.Self, r.Now); first != 0 {
+		return ok("%s becomes a member at %s", r.Self, global.RFC3339(first.Start()))
 	}
-	if left := s.Policy.LeaveRound(s.Self, s.Now); left != 0 {
-		return warning("this node (%s) left the network at %s", s.Self, global.RFC3339(left.Start())).
+	if left := r.Policy.LeaveRound(r.Self, r.Now); left != 0 {
+		return warning("this node (%s) left the network at %s", r.Self, global.RFC3339(left.Start())).
 			withRemedy("Stop the node and delete its key.")
 	}
-	if !s.term().Has(s.Self) && s.Peers > 0 { // members accept a non-member only if they were told to
-		return ok("%s is not a member: it follows the network without signing", s.Self)
+	if !r.term().Has(r.Self) && r.Peers > 0 { // members accept a non-member only if they were told to
+		return ok("%s is not a member: it follows the network without signing", r.Self)
 	}
-	if !s.term().Has(s.Self) {
-		return warning("this node is not a member: %s is not in GP_SIGNERS", s.Self)
+	if !r.term().Has(r.Self) {
+		return warning("this node is not a member: %s is not in GP_SIGNERS", r.Self)
 	}
-	return ok("%s is a member", s.Self)
+	return ok("%s is a member", r.Self)
 }
 
-func checkQuorumSize(s *Snapshot) result {
-	observers := min(len(s.term().Members), consensus.MaxSigners)
+func checkQuorumSize(r *Report) result {
+	observers := min(len(r.term().Members), consensus.MaxSigners)
 	safe := roster.SafeQuorum(observers)
-	quorum := s.term().Quorum
-	if !s.Policy.Open() && quorum < safe {
+	quorum := r.term().Quorum
+	if !r.Policy.Open() && quorum < safe {
 		remedy := fmt.Sprintf("Set GP_MINIMUMSIGNERCOUNT=%d on every node.", safe)
-		if s.Policy.Members().Dated() {
+		if r.Policy.Members().Dated() {
 			remedy = fmt.Sprintf("Raise the quorum to %d in the roster file (docs/guides/members.md).", safe)
 		}
 		return warning("the quorum is too small: %d of %d members, %d recommended",
-			quorum, len(s.term().Members), safe).withRemedy(remedy)
+			quorum, len(r.term().Members), safe).withRemedy(remedy)
 	}
 	return ok("the quorum is %d", quorum)
 }
 
-func checkReportSize(s *Snapshot) result {
+func checkReportSize(r *Report) result {
 	const kib = 1 << 10
-	size := s.Policy.ReportSize()
+	size := r.Policy.ReportSize()
 	size += kib - 1 // so that the division rounds up
-	if s.term().Quorum*size > largeReports {
+	if r.term().Quorum*size > largeReports {
 		return warning("reports are large: %d pairs take up to %d KiB, and one attempt can send %d reports",
-			len(s.Policy.Pairs), size/kib, s.term().Quorum)
+			len(r.Policy.Pairs), size/kib, r.term().Quorum)
 	}
 	return ok("reports are at most %d KiB", size/kib)
 }

@@ -1,4 +1,4 @@
-package margin_test
+package health_test
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/internal/margin"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/message"
@@ -28,8 +28,8 @@ const (
 
 // network returns member a's view of a 3-of-4 network. offline lists members, as in "cd". Rounds are oldest first,
 // and separate their pairs' outcomes with commas.
-func network(offline string, rounds ...string) *members.Network {
-	n := &members.Network{Self: signing.Address{'a'}, Names: roster.Names{}, Roster: members.RosterStatus{Quorum: 3}}
+func network(offline string, rounds ...string) members.Network {
+	n := members.Network{Interval: time.Minute, Self: signing.Address{'a'}, Names: roster.Names{}, Roster: members.RosterStatus{Quorum: 3}}
 	policy := consensus.Policy{Interval: time.Minute, Quorum: 3, MaxDeviation: 10_000}
 	for _, name := range []byte("abcd") {
 		address := signing.Address{name}
@@ -45,7 +45,21 @@ func network(offline string, rounds ...string) *members.Network {
 		}
 		n.Verdicts, n.Time = append(n.Verdicts, verdicts), consensus.Time{Time: round.Start().Add(time.Second)}
 	}
+	for i := range n.Members {
+		n.Members[i].LastHeard = n.Time
+	}
 	return n
+}
+
+// judged returns the judgment of a node that has just started.
+func judged(n members.Network) *health.Network {
+	return &health.Judge(snapshotOf(n), nil).Network
+}
+
+func snapshotOf(n members.Network) health.Snapshot {
+	s := healthyNode().Snapshot
+	s.Network = n
+	return s
 }
 
 func judge(policy *consensus.Policy, round consensus.Round, pair price.Pair, outcome []string) agreement.Verdict {
@@ -81,7 +95,7 @@ func TestMarginCountsOnlineMembersThatAgree(t *testing.T) {
 	t.Parallel()
 	const stopped = "100 100 0 0"
 	for name, test := range map[string]struct {
-		n        *members.Network
+		n        members.Network
 		failures int
 		text     string
 	}{
@@ -121,8 +135,7 @@ func TestMarginCountsOnlineMembersThatAgree(t *testing.T) {
 		"one pair halted":                   {network("", halted+","+healthy), 1, "4 agree on P2-USD"},
 		"all pairs halted":                  {network("d", halted), 0, "3 are available…P1-USD is halted"},
 	} {
-		margin.Summarize(test.n)
-		if got := test.n.Margin; got.Failures != test.failures || !message.Mentions(got.Text, test.text) {
+		if got := judged(test.n).Margin; got.Failures != test.failures || !message.Mentions(got.Text, test.text) {
 			t.Errorf("%s: got %+v, want %d failures and %q", name, got, test.failures, test.text)
 		}
 	}
@@ -133,9 +146,8 @@ func TestDoubtsLowerTheMarginOnlyToZero(t *testing.T) {
 	t.Parallel()
 	n := network("", healthy)
 	for i := range n.Members {
-		n.Members[i].Doubt = "is running twice"
-		margin.Summarize(n)
-		if got := n.Margin; got.Failures != 0 || !message.Mentions(got.Text, "not counted: a is running twice") {
+		n.Duplicates = append(n.Duplicates, members.Duplicate{Address: n.Members[i].Address})
+		if got := judged(n).Margin; got.Failures != 0 || !message.Mentions(got.Text, "not counted: a is running twice") {
 			t.Errorf("%d doubts: got %+v, want 0 failures and the reason", i+1, got)
 		}
 	}
@@ -144,9 +156,9 @@ func TestDoubtsLowerTheMarginOnlyToZero(t *testing.T) {
 func TestMarginOfOneRoundCountsDoubtfulMembers(t *testing.T) {
 	t.Parallel()
 	n := network("", halted+","+healthy)
-	n.Members[3].Doubt = "has sent no recent status heartbeat"
-	want := margin.Tally{Verdict: &n.Verdicts[0][1], Asked: 4, Agreeing: 4, Failures: 1}
-	if got := margin.OfRound(n, margin.Current(n)); got != want {
+	n.Members[3].LastHeard = consensus.Time{}
+	want := health.Tally{Verdict: &n.Verdicts[0][1], Asked: 4, Agreeing: 4, Failures: 1}
+	if got := judged(n).TallyOf(judged(n).Current()); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
@@ -156,7 +168,7 @@ func TestMarginRecoversAtOnceUnlessAFaultRecurs(t *testing.T) {
 	restarted := network("", absent, healthy, absent, healthy, absent, healthy)
 	restarted.Members[3].Started = restarted.Time
 	for name, test := range map[string]struct {
-		n    *members.Network
+		n    members.Network
 		want int
 	}{
 		"one outage":     {network("", absent, absent, absent, healthy), 1},
@@ -164,9 +176,8 @@ func TestMarginRecoversAtOnceUnlessAFaultRecurs(t *testing.T) {
 		"three outages":  {network("", absent, healthy, outlier, healthy, healthy, absent, healthy), 0},
 		"three restarts": {restarted, 1},
 	} {
-		new(margin.Tracker).AddProblems(test.n)
-		if margin.Summarize(test.n); test.n.Margin.Failures != test.want {
-			t.Errorf("%s: got %+v, want %d failures", name, test.n.Margin, test.want)
+		if got := judged(test.n).Margin; got.Failures != test.want {
+			t.Errorf("%s: got %+v, want %d failures", name, got, test.want)
 		}
 	}
 }
@@ -174,10 +185,10 @@ func TestMarginRecoversAtOnceUnlessAFaultRecurs(t *testing.T) {
 func TestExplainCoversOnlyAStoppedPair(t *testing.T) {
 	t.Parallel()
 	n := network("", outlier+",100 100 0 0")
-	if got := margin.Explain(n, "P1-USD"); got != "" {
+	if got := judged(n).Explain("P1-USD"); got != "" {
 		t.Errorf("a pair with a quorum: got %q, want no explanation", got)
 	}
-	if got, want := margin.Explain(n, "P2-USD"), "only 2…P2-USD…c has no price"; !message.Mentions(got, want) {
+	if got, want := judged(n).Explain("P2-USD"), "only 2…P2-USD…c has no price"; !message.Mentions(got, want) {
 		t.Errorf("a stopped pair: got %q, want %q", got, want)
 	}
 }
@@ -194,9 +205,7 @@ func TestParticipationCountsConclusiveRounds(t *testing.T) {
 		"running round":    {[]string{healthy, "100 - - - running"}, "1 of 1, 0 far, 0 ppm"},
 		"the largest pair": {[]string{healthy + "," + outlier + ",100 100 100 90 signed"}, "1 of 1, 1 far, -100000 ppm"},
 	} {
-		n := network("", test.rounds...)
-		margin.Summarize(n)
-		p := n.Members[3].Participation
+		p := judged(network("", test.rounds...)).WithParticipation().Members[3].Participation
 		got := fmt.Sprintf("%d of %d, %d far, %d ppm", p.Observed, p.Rounds, p.Outliers, *p.Deviation)
 		if got != test.want {
 			t.Errorf("%s: got %s, want %s", name, got, test.want)
@@ -204,11 +213,11 @@ func TestParticipationCountsConclusiveRounds(t *testing.T) {
 	}
 }
 
-func TestTrackerReportsOnlyPersistentFaults(t *testing.T) {
+func TestOnlyPersistentFaultsAreReported(t *testing.T) {
 	t.Parallel()
 	const own = "105 100 100 100 signed"
 	for name, test := range map[string]struct {
-		n       *members.Network
+		n       members.Network
 		problem string
 		own     int // pairs
 	}{
@@ -222,26 +231,25 @@ func TestTrackerReportsOnlyPersistentFaults(t *testing.T) {
 		"self, twice":   {network("", own, own), "", 1},
 		"self, always":  {network("", own, own, own), "", 1},
 	} {
-		ownOutliers := new(margin.Tracker).AddProblems(test.n)
+		n := judged(test.n)
 		var got strings.Builder
-		for _, problem := range test.n.Problems {
+		for _, problem := range n.Problems {
 			got.WriteString(problem.Text)
 		}
 		if !message.Mentions(got.String(), test.problem) || (got.Len() == 0) != (test.problem == "") ||
-			len(ownOutliers) != test.own {
-			t.Errorf("%s: got %q and own outliers %v, want %q and %d", name, &got, ownOutliers, test.problem, test.own)
+			len(n.OwnOutliers) != test.own {
+			t.Errorf("%s: got %q and own outliers %v, want %q and %d", name, &got, n.OwnOutliers, test.problem, test.own)
 		}
 	}
 }
 
-func TestTrackerExcusesAbsenceWhileOffline(t *testing.T) {
+func TestAbsenceWhileOfflineIsExcused(t *testing.T) {
 	t.Parallel()
-	var tracker margin.Tracker
-	tracker.AddProblems(network("d", absent, absent))
+	r := health.Judge(snapshotOf(network("d", absent, absent)), nil)
 	for rounds, want := range []int{0, 0, 1} {
 		n := network("", slices.Repeat([]string{absent}, 3+rounds)...)
-		if tracker.AddProblems(n); len(n.Problems) != want {
-			t.Errorf("%d rounds after d came back: got %v, want %d problems", rounds+1, n.Problems, want)
+		if r = health.Judge(snapshotOf(n), r); len(r.Network.Problems) != want {
+			t.Errorf("%d rounds after d came back: got %v, want %d problems", rounds+1, r.Network.Problems, want)
 		}
 	}
 }

@@ -1,0 +1,113 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/status/agreement"
+	"github.com/gossip-price/gossip-price/node/status/members"
+)
+
+// A price in the last round shows what a member did. This file looks for reasons why it may not take part in the coming
+// rounds. standingOf decides whether the member counts.
+
+// signingSettings decide which messages a node sends and accepts. The tolerances aren't listed, because whether they
+// matter depends on the prices: see Member.AgreementLimit.
+var signingSettings = []string{"GP_SIGNERS", "GP_MINIMUMSIGNERCOUNT", "GP_PAIRS", "GP_FETCHPRICEINTERVAL", "GP_CLOCKSKEW"}
+
+// addDoubts sets n.Doubts, n.Mismatched, and the cost of a roster change within the horizon.
+func (n *Network) addDoubts(f *finder, suspects [][]*agreement.Verdict) {
+	n.Doubts = map[signing.Address]string{}
+	for i := range n.Members {
+		m := &n.Members[i]
+		if doubt := cmp.Or(f.doubtAbout(m), f.doubtAboutPeers(m), doubtAboutRecord(m, suspects)); doubt != "" {
+			n.Doubts[m.Address] = doubt
+		}
+		if m.Alive && doubtAboutSetup(m) != "" {
+			n.Mismatched++
+		}
+	}
+	if next := n.Roster.Next; next != nil && !next.Round.After(n.Time.Add(members.Horizon)) {
+		lost := f.countDependable(n.Members, next.Leaving) - f.countDependable(n.Joining, next.Joining)
+		n.changeCost = max(0, next.Quorum-n.Roster.Quorum+lost)
+	}
+}
+
+// countDependable counts the members in list that have one of the addresses, and are beyond doubt.
+func (f *finder) countDependable(list []members.Member, addresses []signing.Address) (count int) {
+	for i := range list {
+		if slices.Contains(addresses, list[i].Address) && f.doubtAbout(&list[i]) == "" {
+			count++
+		}
+	}
+	return count
+}
+
+// doubtAbout returns the first doubt that applies to a current or future member, or "". The member must be running
+// exactly once, find itself able to sign, and have the same clock, roster and settings as this node.
+func (f *finder) doubtAbout(m *members.Member) string {
+	switch {
+	case f.has(DuplicateKey, m.Address):
+		return "is running twice"
+	case f.has(WrongClock, m.Address):
+		return "has a wrong clock"
+	case !m.Alive || m.LastHeard.IsZero():
+		return "has sent no recent status heartbeat"
+	case m.State() == members.JustDisconnected:
+		return "has just disconnected"
+	case m.LostConnection:
+		return "has only just reconnected"
+	case m.BlockedBy != "":
+		return "hasn't passed its " + m.BlockedBy + " check"
+	}
+	return doubtAboutSetup(m)
+}
+
+// doubtAboutSetup looks for a roster or setting that may keep a member from signing with this node.
+func doubtAboutSetup(m *members.Member) string {
+	isHarmless := func(name string) bool { return !slices.Contains(signingSettings, name) }
+	switch settings := slices.DeleteFunc(slices.Clone(m.OtherSettings), isHarmless); {
+	case m.OtherRoster:
+		return "has a different roster"
+	case len(settings) > 0:
+		return "has a different " + strings.Join(settings, " and ")
+	}
+	return ""
+}
+
+// doubtAboutPeers doubts a member if all of its peers are running twice. Two copies disrupt each other's connections, so
+// they lose some of the messages that they should forward.
+func (f *finder) doubtAboutPeers(m *members.Member) string {
+	runsOnce := func(peer int) bool { return !f.has(DuplicateKey, f.Network.Members[peer].Address) }
+	if len(m.ConnectedTo) == 0 || slices.ContainsFunc(m.ConnectedTo, runsOnce) {
+		return ""
+	}
+	return "depends on a peer that is running twice"
+}
+
+// doubtAboutRecord doubts a member that keeps failing and recovering, because its latest round then says little about the
+// next. After an occasional outage or a restart, one good round is enough.
+func doubtAboutRecord(m *members.Member, suspects [][]*agreement.Verdict) string {
+	for _, verdicts := range suspects {
+		if countOutages(m, verdicts[:min(len(verdicts), intermittentRounds)]) >= persistentRounds {
+			return "keeps dropping out of " + string(verdicts[0].Pair)
+		}
+	}
+	return ""
+}
+
+// countOutages counts the runs of consecutive rounds in which a member didn't agree, since it last started.
+func countOutages(m *members.Member, verdicts []*agreement.Verdict) (outages int) {
+	inOutage := false
+	for _, v := range verdicts {
+		vote := v.Of(m.Address)
+		failed := vote.IsMissing() || vote.Stance == agreement.Outlier
+		if failed && !inOutage && v.Round.Start().After(m.Started.Time) {
+			outages++
+		}
+		inOutage = failed
+	}
+	return outages
+}
