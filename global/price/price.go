@@ -1,4 +1,5 @@
-// Package price compares, converts and formats prices without floating point.
+// Package price compares, converts and formats prices without floating point. It may use package global, but no
+// network or disk.
 //
 // A [Price] is an exact decimal with 18 places, the same value that messages, signatures and database tables carry.
 // [Parse] reads one, [Price.String] and [Price.Fixed] format it, and [Price.Compare] and [Price.Within] compare two.

@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/source/mock"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/devnet"
 )
@@ -79,8 +80,8 @@ These settings apply as they do on a node:
 		if err := resolveDevnetPaths(&o); err != nil {
 			return err
 		}
-		faults := sourceFaults{}
-		err = cmp.Or(faults.add("--lie", *lie, nil, setLie), faults.add("--offline", *offline, nil, setSilent))
+		faults := mock.Faults{}
+		err = cmp.Or(faults.Add("--lie", *lie, nil, mock.SetLie), faults.Add("--offline", *offline, nil, mock.SetSilent))
 		if err != nil {
 			return err
 		}

@@ -1,5 +1,5 @@
 // Package serve implements the commands that run until they are stopped: a node, devnet, relay and
-// replay-prices.
+// replay-prices. It only parses flags and settings, and may use any library package for the rest.
 package serve
 
 import (
@@ -30,7 +30,7 @@ func Node(ctx context.Context, env *cli.Env) error {
 	}
 	log := env.Logger(cfg.LogLevel, cfg.LogFormat)
 	gossip.RouteLogs(log.Handler())
-	warnOfShortRounds(log, &cfg)
+	cfg.WarnOfShortRounds(log)
 	return node.Serve(ctx, cfg, node.Parts{Log: log, Now: time.Now}, env.Version)
 }
 

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
+	"github.com/gossip-price/gossip-price/global/source/mock"
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
@@ -104,101 +103,14 @@ func (o *replayOptions) open() (*source.Replay, error) {
 	if o.step < time.Second {
 		return nil, fmt.Errorf("%w: --step must be at least 1s, got %s", global.ErrUsage, o.step)
 	}
-	faults, err := o.faults()
-	if err != nil {
-		return nil, err
-	}
-	csv := source.Recorded()
-	if o.file != "" {
-		f, err := os.Open(o.file)
-		if err != nil {
-			return nil, fmt.Errorf("open recorded prices: %w", err)
-		}
-		defer func() { _ = f.Close() }()
-		csv = f
-	}
-	replay, err := source.NewReplay(csv, withUSDT(pairs), o.step, time.Now)
-	if err != nil {
-		return nil, err
-	}
-	replay.Fault = func(name string) source.Fault { return faults[name] }
-	return replay, nil
-}
-
-// withUSDT adds the markets that sources such as binance:USDT need for the USD pairs.
-func withUSDT(pairs []price.Pair) []price.Pair {
-	all := slices.Clone(pairs)
-	for _, pair := range pairs {
-		for _, market := range []price.Pair{price.Pair(pair.Base() + "-USDT"), "USDT-USD"} {
-			if pair.Quote() == "USD" && pair.Base() != "USDT" && !slices.Contains(all, market) {
-				all = append(all, market)
-			}
-		}
-	}
-	return all
-}
-
-// sourceFaults maps a source name to the fault injected for it.
-type sourceFaults map[string]source.Fault
-
-// faults parses --lie, --silent and --error.
-func (o *replayOptions) faults() (sourceFaults, error) {
-	faults := sourceFaults{}
-	return faults, cmp.Or(
-		faults.add("--lie", o.lie, source.Names(), setLie),
-		faults.add("--silent", o.silent, source.Names(), setSilent),
-		faults.add("--error", o.status, source.Names(), setStatus),
+	faults := mock.Faults{}
+	err := cmp.Or(
+		faults.Add("--lie", o.lie, source.Names(), mock.SetLie),
+		faults.Add("--silent", o.silent, source.Names(), mock.SetSilent),
+		faults.Add("--error", o.status, source.Names(), mock.SetStatus),
 	)
-}
-
-// add parses the values of one flag, each of the form NAME or NAME=VALUE. If valid is nil, any name is accepted.
-func (s sourceFaults) add(flag string, items, valid []string, set func(*source.Fault, string) error) error {
-	for _, item := range items {
-		name, value, _ := strings.Cut(item, "=")
-		name = strings.ToLower(input.Trim(name))
-		if valid != nil && !slices.Contains(valid, name) {
-			names := strings.Join(valid, ", ")
-			return fmt.Errorf("%w: %s %q: unknown source; valid sources: %s", global.ErrUsage, flag, item, names)
-		}
-		fault := s[name]
-		if err := set(&fault, input.Trim(value)); err != nil {
-			return fmt.Errorf("%w: %s %q: %w", global.ErrUsage, flag, item, err)
-		}
-		s[name] = fault
-	}
-	return nil
-}
-
-// setLie parses a price offset. The percent sign is optional: kraken=3 means 3%.
-func setLie(fault *source.Fault, value string) error {
-	const percent = 10_000 // in ppm
-	if value == "" {
-		return errors.New("add a percentage, as in NAME=+5%")
-	}
-	ppm, err := input.Percent(strings.TrimSuffix(value, "%") + "%")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if ppm <= -100*percent || ppm > 1000*percent {
-		return errors.New("must be above -100% and at most 1000%")
-	}
-	fault.Lie = ppm
-	return nil
-}
-
-func setSilent(fault *source.Fault, value string) error {
-	if value != "" {
-		return errors.New("expected a name without a value")
-	}
-	fault.Silent = true
-	return nil
-}
-
-func setStatus(fault *source.Fault, value string) error {
-	status, err := input.Int(value, 400, 599)
-	if err != nil {
-		return fmt.Errorf("invalid HTTP status in NAME=STATUS: %w", err)
-	}
-	fault.Status = status
-	return nil
+	return mock.Open(o.file, pairs, o.step, faults)
 }

@@ -1,4 +1,4 @@
-package serve
+package config_test
 
 import (
 	"log/slog"
@@ -30,12 +30,13 @@ func TestShortRoundsWarnOnlyAboutLimitsThatTheyExceed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var logged strings.Builder
-			warnOfShortRounds(slog.New(slog.NewTextHandler(&logged, nil)), &config.Config{
+			cfg := config.Config{
 				FetchPriceInterval: time.Duration(c.seconds) * time.Second,
 				Sources:            strings.Fields(c.sources),
 				PriceURL:           c.url,
 				Pairs:              []price.Pair{c.pair},
-			})
+			}
+			cfg.WarnOfShortRounds(slog.New(slog.NewTextHandler(&logged, nil)))
 			got := logged.String()
 			if strings.Count(got, "WARN") != min(len(c.want), 1) || !message.Mentions(got, c.want) {
 				t.Errorf("logged %q, want %q", got, c.want)
