@@ -4,6 +4,8 @@
 // Without arguments, the binary runs a node. Its subcommands run a local demo network or a relay, read and
 // verify prices, and manage a network. Run "gossip-price --help" for the list.
 //
+// This package owns the command tree, signals and exit codes. It may use only the commands below it, and global.
+//
 // To read and verify prices in a Go program, start at [github.com/gossip-price/gossip-price/node/client].
 package main
 

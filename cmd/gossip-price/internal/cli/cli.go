@@ -1,5 +1,5 @@
-// Package cli contains the code shared by commands: I/O streams and logging, flag types, list output, and
-// reading prices from either a node or a database.
+// Package cli contains the code shared by commands: I/O streams and logging, flag types and list output. It may use any
+// library package, and only commands may use it.
 package cli
 
 import (
@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/devnet"
 )
 
@@ -29,3 +30,6 @@ func CalledAs() string {
 	}
 	return devnet.ShellWord(os.Args[0])
 }
+
+// IsSet reports whether an environment variable has a non-empty value.
+func IsSet(name string) bool { return input.Trim(os.Getenv(name)) != "" }

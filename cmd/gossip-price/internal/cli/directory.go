@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/spf13/pflag"
 
@@ -55,4 +56,13 @@ func ExpandSigners(f *pflag.FlagSet) (*Directory, error) {
 		}
 	}
 	return d, errors.Join(err, signers.Set(d.SignersFile))
+}
+
+// DevnetDir returns the devnet's default data directory, or "" if the user has no home directory.
+func DevnetDir() string {
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(home, ".gossip-price", "devnet")
 }

@@ -11,11 +11,12 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/listing"
 )
 
 // PairsCommand returns the pairs command.
 func PairsCommand(env *cli.Env) *cobra.Command {
-	var flags cli.SourceFlags
+	var flags sourceFlags
 	var format cli.FormatFlags
 	c := &cobra.Command{
 		Use:   "pairs",
@@ -30,7 +31,7 @@ a database, pass --heartbeat.`,
   gossip-price pairs --url http://10.0.0.7:9000 --json`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			return flags.Read(c.Context(), env.Stderr, func(source cli.Source) error {
+			return flags.read(c.Context(), env.Stderr, func(source listing.Source) error {
 				pairs, err := source.Pairs(c.Context())
 				if err != nil {
 					return err
@@ -39,8 +40,8 @@ a database, pass --heartbeat.`,
 			})
 		},
 	}
-	flags.Register(c)
-	flags.RegisterTiming(c)
+	flags.register(c)
+	flags.registerTiming(c)
 	format.Register(c)
 	return c
 }
