@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
-
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
@@ -46,15 +44,7 @@ func (c Call) Calldata() ([]byte, error) {
 	if err := CheckTerm(c.Term); err != nil {
 		return nil, fmt.Errorf("encode %s: %w", c.Function, err)
 	}
-	compiled, err := readGossipPrice()
-	if err != nil {
-		return nil, err
-	}
-	signers := make([]common.Address, len(c.Term.Members))
-	for i, member := range c.Term.Members {
-		signers[i] = common.Address(member)
-	}
-	data, err := compiled.ABI.Pack(c.Function, signers, uint8(c.Term.Quorum), c.lastArgument())
+	data, err := gossipPriceABI().Pack(c.Function, c.Term.Members, uint8(c.Term.Quorum), c.lastArgument())
 	if err != nil {
 		return nil, fmt.Errorf("encode %s: %w", c.Function, err)
 	}

@@ -1,15 +1,19 @@
-// Package contracts embeds the compiled GossipPrice and PriceFeed contracts. It also encodes their calldata,
-// reads a deployed contract's state, and plans the calls that keep a contract in sync with the roster.
+// Package contracts owns the compiled GossipPrice and PriceFeed contracts: their calldata, the reading of a deployed
+// one, and the plan of calls that keeps it in sync with the roster. It may use consensus and go-ethereum, but reaches
+// a chain only through a client that the caller passes in.
 //
 // This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
 package contracts
 
 import (
+	"bytes"
+	"cmp"
 	"embed"
 	"encoding/json"
 	"fmt"
 	"math/big"
+	"slices"
 	"sync"
 
 	"github.com/ethereum/go-ethereum/accounts/abi"
@@ -19,6 +23,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
 )
 
 //go:embed GossipPrice.json PriceFeed.json
@@ -43,8 +48,27 @@ func Read(name string) (Contract, error) {
 	return c, nil
 }
 
-// readGossipPrice parses the GossipPrice artifact once. The result is shared, so callers must not modify it.
-var readGossipPrice = sync.OnceValues(func() (Contract, error) { return Read("GossipPrice") })
+// gossipPriceABI parses the embedded ABI once. The result is shared, so callers must not modify it.
+var gossipPriceABI = sync.OnceValue(func() *abi.ABI {
+	c, err := Read("GossipPrice")
+	if err != nil {
+		panic(err) // only a broken build can cause it
+	}
+	return &c.ABI
+})
+
+// Creation returns the data of the transaction that deploys the named contract, and its tail, which is the encoded
+// constructor arguments.
+func Creation(name string, arguments ...any) (data, encoded []byte, err error) {
+	c, err := Read(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	if encoded, err = c.ABI.Pack("", arguments...); err != nil {
+		return nil, nil, fmt.Errorf("encode %s constructor arguments: %w", name, err)
+	}
+	return slices.Concat(c.Bytecode, encoded), encoded, nil
+}
 
 // Report is the argument of GossipPrice.update and GossipPrice.read: prices from one certificate, with the
 // Merkle proof and signatures that authenticate them.
@@ -108,10 +132,46 @@ func NewReport(rows []consensus.Row) (Report, error) {
 }
 
 // Calldata returns the ABI-encoded call to GossipPrice.update with the report.
-func (r *Report) Calldata() ([]byte, error) {
-	c, err := readGossipPrice()
-	if err != nil {
-		return nil, err
+func (r *Report) Calldata() ([]byte, error) { return gossipPriceABI().Pack("update", r) }
+
+// ByCertificate groups rows by certificate, oldest round first. Each group can be passed to NewReport.
+// It sorts rows in place.
+func ByCertificate(rows []consensus.Row) (groups [][]consensus.Row) {
+	slices.SortFunc(rows, func(a, b consensus.Row) int {
+		rootA := a.Root()
+		rootB := b.Root()
+		return cmp.Or(
+			a.RoundTime.Compare(b.RoundTime.Time),
+			bytes.Compare(rootA[:], rootB[:]),
+			cmp.Compare(a.Pair, b.Pair),
+		)
+	})
+	for i, row := range rows {
+		if i == 0 || row.Root() != rows[i-1].Root() {
+			groups = append(groups, nil)
+		}
+		last := len(groups) - 1
+		groups[last] = append(groups[last], row)
 	}
-	return c.ABI.Pack("update", r)
+	return groups
+}
+
+// DropUnknownSigners removes signatures by anyone outside signers, because a single unknown signature makes
+// the contract reject the whole report. It fails if a row is left with too few signatures, and does nothing
+// if signers is empty.
+func DropUnknownSigners(rows []consensus.Row, signers []signing.Address) error {
+	if len(signers) == 0 {
+		return nil
+	}
+	isUnknown := func(a consensus.Attestation) bool { return !slices.Contains(signers, a.Signer) }
+	for i := range rows {
+		row := &rows[i]
+		row.SignData = slices.DeleteFunc(row.SignData, isUnknown)
+		if 3*len(row.SignData) < 2*len(signers) { // below the lowest quorum that a contract allows
+			return fmt.Errorf("%s at %s: only %d of the contract's %d signers signed, but two thirds are required; "+
+				"try another round or run 'gossip-price contract check'",
+				row.Pair, input.FormatTime(row.RoundTime.Time), len(row.SignData), len(signers))
+		}
+	}
+	return nil
 }

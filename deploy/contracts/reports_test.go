@@ -3,6 +3,7 @@ package contracts_test
 import (
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/forge"
+	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
 const (
@@ -108,3 +110,16 @@ func entry(usd int64, round time.Time) string {
 
 // latest returns the expected result of latest and read for such a price.
 func latest(usd int64, round time.Time) string { return "[" + entry(usd, round) + "]" }
+
+func TestByCertificateGroupsAndSortsRows(t *testing.T) {
+	t.Parallel()
+	network := storetest.NewNetwork(t, "test", 1, 1)
+	early := storetest.Rows(network.Certify(t, 100, 1, "BTC-USD", "ETH-USD"), "test")
+	late := storetest.Rows(network.Certify(t, 200, 1, "BTC-USD", "SOL-USD"), "test")
+	groups := contracts.ByCertificate([]consensus.Row{late[1], early[1], late[0], early[0]})
+	sameID := func(a, b consensus.Row) bool { return a.ID == b.ID }
+	sameRows := func(a, b []consensus.Row) bool { return slices.EqualFunc(a, b, sameID) }
+	if !slices.EqualFunc(groups, [][]consensus.Row{early, late}, sameRows) {
+		t.Errorf("groups = %v, want %v and then %v", groups, early, late)
+	}
+}

@@ -20,7 +20,7 @@ import (
 // For example, provider A responds to every call, but the transactions that it accepts are never mined. The relay marks
 // A as failed, and the next poll uses B.
 //
-// With a single provider, r.chain.providers is nil, and this file does nothing.
+// With a single provider, r.providers is nil, and this file does nothing.
 
 const (
 	// providerTimeout is how long a call may take before the relay moves on to a spare. A push takes about six calls in
@@ -34,33 +34,32 @@ const (
 
 // openOnAnyProvider opens the contract through the first provider on which that succeeds.
 func (r *Relay) openOnAnyProvider(ctx context.Context) error {
-	providers := r.chain.providers
-	if err := providers.Connect(ctx, r.previousChain()); err != nil {
+	if err := r.providers.Connect(ctx, r.previousChain()); err != nil {
 		return err
 	}
 	for { // this ends, because each pass marks another provider as failed
-		used := providers.InUse()
+		used := r.providers.InUse()
 		err := r.openContract(ctx)
 		if err == nil {
 			return nil
 		}
-		if hasSpare := providers.MarkFailed(used, err); !hasSpare {
+		if hasSpare := r.providers.MarkFailed(used, err); !hasSpare {
 			return err
 		}
 	}
 }
 
 func (r *Relay) providerInUse() *evmrpc.Provider {
-	if r.chain.providers == nil {
+	if r.providers == nil {
 		return nil
 	}
-	return r.chain.providers.InUse()
+	return r.providers.InUse()
 }
 
 // judgeProvider marks the provider that a poll began with as failed, if the outcome may be that provider's fault.
 // It reports whether the next poll will use a spare, and so need not back off.
 func (r *Relay) judgeProvider(used *evmrpc.Provider, pollErr error, took time.Duration) (movedOn bool) {
-	providers, s := r.chain.providers, r.snapshot()
+	providers, s := r.providers, r.snapshot()
 	if providers == nil {
 		return false
 	}
@@ -103,18 +102,18 @@ func (r *Relay) previousChain() (chainID *big.Int) {
 	return chainID
 }
 
-func (r *Relay) providerFaults() (description string, found bool) {
-	if r.chain.providers == nil {
-		return "", false
+func (r *Relay) providerFaults() string {
+	if r.providers == nil {
+		return ""
 	}
-	return r.chain.providers.Faults()
+	return r.providers.Faults()
 }
 
 // withProviderFaults adds the faulty providers to the chain check. A faulty spare counts too, so that it can be fixed
 // before it is needed.
 func (r *Relay) withProviderFaults(check health.Check) health.Check {
-	faults, found := r.providerFaults()
-	if !found {
+	faults := r.providerFaults()
+	if faults == "" {
 		return check
 	}
 	check.Detail += "; " + faults
@@ -128,7 +127,7 @@ func (r *Relay) withProviderFaults(check health.Check) health.Check {
 // reportProviders logs faulty providers, subject to throttling, and their recovery.
 func (r *Relay) reportProviders() {
 	warning := &r.reported.providers
-	if faults, found := r.providerFaults(); found {
+	if faults := r.providerFaults(); faults != "" {
 		if warning.raise(faults) {
 			r.Log.Warn("an RPC provider is not working", "reason", faults, "remedy", providersRemedy)
 		}

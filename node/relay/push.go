@@ -1,8 +1,6 @@
 package relay
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -169,26 +167,4 @@ func (r *Relay) sendOne(ctx context.Context, batches []*batch) (sent bool, waitR
 		}
 	}
 	return false, waitReason, rejection
-}
-
-// ByCertificate groups rows by certificate, oldest round first. Each group can be passed to
-// contracts.NewReport. It sorts rows in place.
-func ByCertificate(rows []consensus.Row) (groups [][]consensus.Row) {
-	slices.SortFunc(rows, func(a, b consensus.Row) int {
-		rootA := a.Root()
-		rootB := b.Root()
-		return cmp.Or(
-			a.RoundTime.Compare(b.RoundTime.Time),
-			bytes.Compare(rootA[:], rootB[:]),
-			cmp.Compare(a.Pair, b.Pair),
-		)
-	})
-	for i, row := range rows {
-		if i == 0 || row.Root() != rows[i-1].Root() {
-			groups = append(groups, nil)
-		}
-		last := len(groups) - 1
-		groups[last] = append(groups[last], row)
-	}
-	return groups
 }

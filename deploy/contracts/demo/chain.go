@@ -88,15 +88,11 @@ func deploy(ctx context.Context, chain simulated.Client, n network) error {
 		signers = append(signers, member.Address)
 	}
 	slices.SortFunc(signers, common.Address.Cmp)
-	compiled, err := contracts.Read("GossipPrice")
+	data, _, err := contracts.Creation("GossipPrice", n.Name, signers, uint8(roster.SafeQuorum(nodes)), maxAge, owner().From)
 	if err != nil {
 		return err
 	}
-	arguments, err := compiled.ABI.Pack("", n.Name, signers, uint8(roster.SafeQuorum(nodes)), maxAge, owner().From)
-	if err != nil {
-		return fmt.Errorf("encode constructor arguments: %w", err)
-	}
-	_, tx, err := bind.DeployContract(owner(), compiled.Bytecode, chain, arguments)
+	_, tx, err := bind.DeployContract(owner(), data, chain, nil)
 	if err != nil {
 		return fmt.Errorf("deploy the contract: %w", err)
 	}

@@ -1,5 +1,5 @@
-// Package contract implements the contract and calldata commands, which print transaction data for the
-// GossipPrice and PriceFeed contracts. They never use a private key or send a transaction.
+// Package contract owns the flags and output of the contract and calldata commands, which print transaction data. It may
+// use the contracts, node/relay/admin and a node's API, but never uses a private key or sends a transaction.
 package contract
 
 import (
@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/spf13/cobra"
@@ -15,8 +14,8 @@ import (
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/relay/admin"
 )
 
 // Command returns the contract command and its subcommands.
@@ -40,58 +39,6 @@ See docs/guides/contracts.md for a walkthrough.`,
 	return c
 }
 
-// printedCall is the --json representation of a call for the contract's owner to send.
-type printedCall struct {
-	Function string            `json:"function"`
-	Signers  []signing.Address `json:"signers"`
-	Quorum   int               `json:"quorum"`
-	From     time.Time         `json:"from,omitzero"`
-	MaxAge   int64             `json:"max_age_seconds,omitzero"`
-	Call     string            `json:"call"`
-	Data     hexutil.Bytes     `json:"data"`
-	When     string            `json:"when"`
-	After    time.Time         `json:"after,omitzero"`
-	Before   time.Time         `json:"before,omitzero"`
-	Warning  string            `json:"warning,omitempty"`
-}
-
-// encodeCalls encodes calls for printing. On success the result is never nil, so it marshals as [].
-func encodeCalls(calls ...contracts.Call) ([]printedCall, error) {
-	printed := []printedCall{}
-	for _, call := range calls {
-		data, err := call.Calldata()
-		if err != nil {
-			return nil, err
-		}
-		printed = append(printed, printedCall{
-			Function: call.Function,
-			Signers:  call.Term.Members,
-			Quorum:   call.Term.Quorum,
-			From:     call.From.UTC(),
-			MaxAge:   int64(call.MaxAge / time.Second),
-			Call:     call.String(),
-			Data:     data,
-			When:     call.When,
-			After:    call.After.UTC(),
-			Before:   call.Before.UTC(),
-			Warning:  call.Warning,
-		})
-	}
-	return printed, nil
-}
-
-// sendableData returns the calldata that a script can safely send right away. It stops at the first call that
-// must wait or that needs human review, because later calls depend on that one.
-func sendableData(calls []printedCall) (due []hexutil.Bytes) {
-	for _, call := range calls {
-		if !call.After.IsZero() || call.Warning != "" {
-			break
-		}
-		due = append(due, call.Data)
-	}
-	return due
-}
-
 // explanation accumulates human-readable output.
 type explanation struct{ strings.Builder }
 
@@ -109,10 +56,10 @@ func (e *explanation) writeMembers(members *roster.Roster, addresses []signing.A
 	}
 }
 
-func (e *explanation) writeCalls(calls []printedCall, withData bool) {
+func (e *explanation) writeCalls(calls []admin.Call, withData bool) {
 	for i, call := range calls {
 		e.linef("%d. Send %s:", i+1, call.When)
-		e.linef("   %s", call.Call)
+		e.linef("   %s", call.Text)
 		if withData {
 			e.linef("   %s", call.Data)
 		}
@@ -120,7 +67,7 @@ func (e *explanation) writeCalls(calls []printedCall, withData bool) {
 			e.linef("   WARNING: %s.", call.Warning)
 		}
 	}
-	if due := len(sendableData(calls)); !withData && due < len(calls) {
+	if due := len(admin.SendableData(calls)); !withData && due < len(calls) {
 		e.linef("Call %d and later calls are not printed to stdout. Use --json to get every call.", due+1)
 	}
 }

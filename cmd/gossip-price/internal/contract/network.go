@@ -11,12 +11,10 @@ import (
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/roster"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/global/input"
-	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/org"
+	"github.com/gossip-price/gossip-price/node/relay/admin"
 )
 
 const networkHelp = `
@@ -25,16 +23,8 @@ DIR is a directory created by 'org new', which contains the roster and the
 network settings. Alternatively, pass a ROSTER (a file or a comma-separated list
 of addresses) and supply the settings as flags.`
 
-const (
-	// longestRound is the upper limit of GP_FETCHPRICEINTERVAL and GP_HEARTBEAT.
-	longestRound = 24 * time.Hour
-	// longestMaxAge is the largest maxAge that the contract accepts.
-	longestMaxAge = 25 * time.Hour
-	// maxAgeMargin is the extra time that a relay gets to deliver a price once the next one is due.
-	maxAgeMargin = time.Minute
-	// maxAgeTolerance is how far a contract's maxAge may exceed the default before contract check fails.
-	maxAgeTolerance = 10 * time.Minute
-)
+// longestRound is the upper limit of GP_FETCHPRICEINTERVAL and GP_HEARTBEAT.
+const longestRound = 24 * time.Hour
 
 // networkFlags holds the network settings that a roster doesn't contain. Except for the quorum, they also
 // override the settings in an org directory.
@@ -46,13 +36,6 @@ type networkFlags struct {
 	maxAge    time.Duration
 
 	set *pflag.FlagSet
-}
-
-// contractNetwork is a contract's desired configuration. The name, Round and MaxAge are zero if unspecified.
-type contractNetwork struct {
-	contracts.Goal
-	name          string
-	hasMaxAgeFlag bool // MaxAge is from --max-age, and not the default
 }
 
 func (n *networkFlags) register(f *pflag.FlagSet) {
@@ -68,17 +51,17 @@ func (n *networkFlags) register(f *pflag.FlagSet) {
 }
 
 // read loads the network from source (an org directory, a roster file or an address list) and applies the flags.
-func (n *networkFlags) read(source string, now time.Time) (contractNetwork, error) {
+func (n *networkFlags) read(source string, now time.Time) (admin.Network, error) {
 	network, err := n.readSource(source, now)
 	if err != nil {
-		return contractNetwork{}, fmt.Errorf("%w: %w", global.ErrUsage, err)
+		return admin.Network{}, fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
 	round := cmp.Or(n.round, network.Round)
-	maxAge := cmp.Or(n.maxAge, defaultMaxAge(round, cmp.Or(n.heartbeat, network.Heartbeat)))
-	return contractNetwork{
-		Goal:          contracts.Goal{Roster: network.Roster, Round: round, MaxAge: maxAge},
-		name:          cmp.Or(n.name, network.Name),
-		hasMaxAgeFlag: n.maxAge != 0,
+	maxAge := cmp.Or(n.maxAge, admin.DefaultMaxAge(round, cmp.Or(n.heartbeat, network.Heartbeat)))
+	return admin.Network{
+		Goal:           contracts.Goal{Roster: network.Roster, Round: round, MaxAge: maxAge},
+		Name:           cmp.Or(n.name, network.Name),
+		IsMaxAgeChosen: n.maxAge != 0,
 	}, nil
 }
 
@@ -118,7 +101,7 @@ func (n *networkFlags) validate() error {
 	return cmp.Or(
 		n.checkSeconds("interval", n.round, longestRound),
 		n.checkSeconds("heartbeat", n.heartbeat, longestRound),
-		n.checkSeconds("max-age", n.maxAge, longestMaxAge))
+		n.checkSeconds("max-age", n.maxAge, admin.LongestMaxAge))
 }
 
 func (n *networkFlags) checkSeconds(flag string, value, limit time.Duration) error {
@@ -129,55 +112,11 @@ func (n *networkFlags) checkSeconds(flag string, value, limit time.Duration) err
 	return nil
 }
 
-// defaultMaxAge returns the longest gap between two prices of a pair, plus a margin for delivery. It returns
-// zero if the round length is unknown.
-func defaultMaxAge(round, heartbeat time.Duration) time.Duration {
-	if round == 0 {
-		return 0
-	}
-	wholeRounds := (heartbeat + round - 1).Truncate(round)
-	return min(max(round, wholeRounds)+maxAgeMargin, longestMaxAge)
-}
-
 // requireMaxAge returns a usage error if maxAge was not given and cannot be derived.
-func (n contractNetwork) requireMaxAge() error {
-	if n.MaxAge == 0 {
+func requireMaxAge(network admin.Network) error {
+	if network.MaxAge == 0 {
 		return fmt.Errorf("%w: --interval (the nodes' GP_FETCHPRICEINTERVAL) or --max-age is required",
 			global.ErrUsage)
 	}
 	return nil
-}
-
-// maxAgeWarnings warns if maxAge is so short that even the latest price can be too old for the contract.
-func (n contractNetwork) maxAgeWarnings() []string {
-	if n.MaxAge == 0 || n.MaxAge > n.Round {
-		return nil
-	}
-	return []string{"maxAge is one round or less, so the contract may reject prices sent late in a round"}
-}
-
-// publishedKeys lists the owner and any current or future members whose private keys are publicly known.
-func (n contractNetwork) publishedKeys(owner signing.Address, now time.Time) (found []string) {
-	if health.DevelopmentKey(owner) {
-		found = append(found, "owner "+owner.String())
-	}
-	for _, member := range n.Roster.PeriodsFrom(now)[0].PresentAndComing {
-		if health.DevelopmentKey(member) {
-			found = append(found, "member "+member.String())
-		}
-	}
-	return found
-}
-
-// parseChainAddress parses a nonzero account address. Errors never quote the input, which could be a private
-// key pasted by mistake.
-func parseChainAddress(what, text string) (signing.Address, error) {
-	address, err := signing.ParseAddress(input.Trim(text))
-	if err != nil {
-		return signing.Address{}, fmt.Errorf("%w: %s: %s", global.ErrUsage, what, roster.WantAddress)
-	}
-	if address == (signing.Address{}) {
-		return signing.Address{}, fmt.Errorf("%w: %s: the zero address is not allowed", global.ErrUsage, what)
-	}
-	return address, nil
 }

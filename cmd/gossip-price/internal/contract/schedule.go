@@ -1,17 +1,13 @@
 package contract
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/deploy/contracts"
-	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/relay/admin"
 )
 
 func scheduleCommand(env *cli.Env) *cobra.Command {
@@ -39,7 +35,7 @@ from the contract's actual state.` + legacyHelp + networkHelp,
 		if err != nil {
 			return err
 		}
-		calls, err := planSchedules(network, now)
+		calls, err := network.Schedule(now)
 		if err != nil {
 			return err
 		}
@@ -47,27 +43,9 @@ from the contract's actual state.` + legacyHelp + networkHelp,
 			return writeJSON(env, map[string]any{"calls": calls})
 		}
 		var text explanation
-		text.writeWarnings(network.keyWarnings(signing.Address{}, now))
+		text.writeWarnings(network.KeyWarnings(signing.Address{}, now))
 		text.writeCalls(calls, false)
-		return writeData(env, &text, sendableData(calls)...)
+		return writeData(env, &text, admin.SendableData(calls)...)
 	}
 	return c
-}
-
-func planSchedules(network contractNetwork, now time.Time) ([]printedCall, error) {
-	periods := network.Roster.PeriodsFrom(now)
-	if len(periods) == 1 {
-		return nil, errors.New("the roster has no upcoming changes; 'contract check' compares the current members")
-	}
-	for _, period := range periods[1:] {
-		if err := contracts.CheckTerm(period.Term); err != nil {
-			return nil, fmt.Errorf("the contract would reject the change at %s: %w",
-				global.RFC3339(period.From), err)
-		}
-	}
-	assumed := contracts.Settings{
-		Terms:  []contracts.Term{{Term: periods[0].Term}},
-		MaxAge: cmp.Or(network.MaxAge, longestMaxAge),
-	}
-	return encodeCalls(assumed.Plan(network.Goal, now).Calls...)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/transport"
 )
 
@@ -28,17 +29,23 @@ func Dial(ctx context.Context, url string, timeout time.Duration) (*rpc.Client, 
 	return rpc.DialOptions(ctx, url, rpc.WithHTTPClient(newHTTPClient(timeout)))
 }
 
-// DialProviders is like Dial for several HTTP or HTTPS URLs. The connections don't need to be closed.
-func DialProviders(ctx context.Context, urls []string, timeout time.Duration) (*Providers, error) {
-	var connections []Connection
-	for _, url := range urls {
-		connection, err := Dial(ctx, url, 0)
-		if err != nil {
+// DialList connects to the HTTP or HTTPS URLs in a value of GP_RELAYRPC. With one URL, it is Dial with the timeout
+// alone. With several, it returns *Providers with the timeout withSpare. The connection doesn't need to be closed.
+func DialList(ctx context.Context, list string, alone, withSpare time.Duration) (Connection, error) {
+	urls, err := config.RPCURLs(list)
+	if err != nil {
+		return nil, err
+	}
+	if len(urls) == 1 {
+		return Dial(ctx, urls[0], alone)
+	}
+	connections := make([]Connection, len(urls))
+	for i, url := range urls {
+		if connections[i], err = Dial(ctx, url, 0); err != nil {
 			return nil, err
 		}
-		connections = append(connections, connection)
 	}
-	return NewProviders(urls, connections, timeout), nil
+	return NewProviders(urls, connections, withSpare), nil
 }
 
 // domainOf returns the part of a URL that names its provider. Subdomains are left out, because some contain an API key.

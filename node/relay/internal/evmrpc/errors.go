@@ -11,33 +11,27 @@ import (
 
 // TemporaryError marks an error that says nothing about the request, such as a rate limit. Changing the request
 // wouldn't help.
-type TemporaryError struct{ Cause error }
-
-// Error implements error.
-func (e TemporaryError) Error() string { return e.Cause.Error() }
+type TemporaryError struct{ error }
 
 // Unwrap returns the cause.
-func (e TemporaryError) Unwrap() error { return e.Cause }
+func (e TemporaryError) Unwrap() error { return e.error }
 
 // Temporary tells contracts.Deployed not to split a read.
 func (TemporaryError) Temporary() bool { return true }
 
 // ProviderError marks an error as coming from one of several Providers, rather than from the relay's own limits or key.
-type ProviderError struct{ cause error }
-
-// Error implements error.
-func (e ProviderError) Error() string { return e.cause.Error() }
+type ProviderError struct{ error }
 
 // Unwrap returns the cause.
-func (e ProviderError) Unwrap() error { return e.cause }
+func (e ProviderError) Unwrap() error { return e.error }
 
 // codeLimitExceeded is the JSON-RPC error code for a rate limit in EIP-1474.
 const codeLimitExceeded = -32005
 
 var rateLimitText = regexp.MustCompile(`(?i)rate.?limit|too many requests|request limit`)
 
-// IsRateLimit reports whether a call failed because of a rate limit.
-func IsRateLimit(err error) bool {
+// isRateLimit reports whether a call failed because of a rate limit.
+func isRateLimit(err error) bool {
 	if response, ok := errors.AsType[rpc.HTTPError](err); ok && response.StatusCode == http.StatusTooManyRequests {
 		return true
 	}
@@ -54,5 +48,5 @@ func IsRateLimit(err error) bool {
 func isOutage(err error) bool {
 	_, isNetwork := errors.AsType[net.Error](err)
 	response, isHTTP := errors.AsType[rpc.HTTPError](err)
-	return isNetwork || isHTTP && response.StatusCode > http.StatusInternalServerError || IsRateLimit(err)
+	return isNetwork || isHTTP && response.StatusCode > http.StatusInternalServerError || isRateLimit(err)
 }

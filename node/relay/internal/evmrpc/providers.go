@@ -79,10 +79,10 @@ func (p *Providers) CallContext(ctx context.Context, result any, method string, 
 			return nil
 		}
 		if ctx.Err() != nil || !isOutage(err) {
-			return ProviderError{cause: err}
+			return ProviderError{err}
 		}
 		if hasSpare := p.MarkFailed(chosen, err); !hasSpare || attempt == len(p.all) {
-			return ProviderError{cause: err}
+			return ProviderError{err}
 		}
 	}
 }
@@ -119,8 +119,8 @@ func (p *Providers) MarkFailed(failed *Provider, cause error) (hasSpare bool) {
 	return best != nil && best.fault() == nil
 }
 
-// Faults names the provider in use and describes the faulty ones, without secrets.
-func (p *Providers) Faults() (description string, found bool) {
+// Faults names the provider in use and describes the faulty ones, without secrets. It returns "" if none is faulty.
+func (p *Providers) Faults() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var parts []string
@@ -132,7 +132,7 @@ func (p *Providers) Faults() (description string, found bool) {
 	if best := p.best(); best != nil && len(parts) > 0 {
 		parts = slices.Insert(parts, 0, "using "+best.name)
 	}
-	return strings.Join(parts, "; "), len(parts) > 0
+	return strings.Join(parts, "; ")
 }
 
 // fault returns the reason to avoid the provider, or nil.
@@ -141,26 +141,15 @@ func (p *Provider) fault() error { return cmp.Or(p.probeErr, p.failure) }
 // best returns the first provider without a fault. If all have one, it returns the one that failed longest ago, and
 // prefers those that passed the probe. It returns nil if none is known to serve the chain. The caller must hold mu.
 func (p *Providers) best() *Provider {
-	var onChain, passed []*Provider
-	for _, each := range p.all {
-		if !p.isOurChain(each.chainID) {
-			continue
-		}
-		onChain = append(onChain, each)
-		if each.probeErr == nil {
-			passed = append(passed, each)
-		}
-	}
-	// Providers that haven't failed tie at the zero time, and MinFunc returns the first of them.
-	failedEarlier := func(a, b *Provider) int { return a.failedAt.Compare(b.failedAt) }
-	switch {
-	case len(passed) > 0:
-		return slices.MinFunc(passed, failedEarlier)
-	case len(onChain) > 0:
-		return slices.MinFunc(onChain, failedEarlier)
-	default:
+	candidates := slices.DeleteFunc(slices.Clone(p.all), func(each *Provider) bool { return !p.isOurChain(each.chainID) })
+	if len(candidates) == 0 {
 		return nil
 	}
+	if slices.ContainsFunc(candidates, func(each *Provider) bool { return each.probeErr == nil }) {
+		candidates = slices.DeleteFunc(candidates, func(each *Provider) bool { return each.probeErr != nil })
+	}
+	// Providers that haven't failed tie at the zero time, and MinFunc returns the first of them.
+	return slices.MinFunc(candidates, func(a, b *Provider) int { return a.failedAt.Compare(b.failedAt) })
 }
 
 func (p *Providers) isOurChain(id *big.Int) bool {

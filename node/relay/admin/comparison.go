@@ -1,0 +1,148 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+)
+
+// Comparison is the result of contract check, as printed by --json. Its slices are never nil.
+type Comparison struct {
+	Contract    signing.Address `json:"contract"`
+	Network     string          `json:"network"`
+	Owner       signing.Address `json:"owner"`
+	MaxAge      int64           `json:"max_age_seconds"`
+	Terms       []Term          `json:"terms"`
+	Differences []string        `json:"differences"`
+	Warnings    []string        `json:"warnings"`
+	Calls       []Call          `json:"calls"`
+}
+
+// Term is the --json representation of one of a contract's terms.
+type Term struct {
+	From    time.Time         `json:"from,omitzero"`
+	Signers []signing.Address `json:"signers"`
+	Quorum  int               `json:"quorum"`
+}
+
+// Compare returns how a contract differs from the network, and the calls that fix it. A zero owner skips the ownership
+// check. Unless trustRoster is set, it withholds the calls of a roster that may be outdated.
+func (n Network) Compare(state State, owner signing.Address, trustRoster bool, now time.Time) (*Comparison, error) {
+	c := &Comparison{
+		Contract:    state.Address,
+		Network:     state.Network,
+		Owner:       state.Owner,
+		MaxAge:      int64(state.MaxAge / time.Second),
+		Differences: []string{},
+		Warnings:    []string{},
+		Calls:       []Call{},
+	}
+	for _, term := range state.Terms {
+		c.Terms = append(c.Terms, Term{term.From, term.Members, term.Quorum})
+	}
+	err := c.compare(state, n, owner, now)
+	if len(c.Calls) > 0 && !trustRoster && state.HasUnknownSigners(n.Roster, now) {
+		c.withholdCalls()
+	}
+	return c, err
+}
+
+// compare fills in the differences, warnings and calls.
+func (c *Comparison) compare(state State, network Network, owner signing.Address, now time.Time) (err error) {
+	// Suggest no calls for another network's contract: they could break it.
+	if network.Name != "" && network.Name != state.Network {
+		c.addDifference("the contract belongs to network %.80q, not %q, and this cannot be changed; "+
+			"check the address or deploy a new contract", state.Network, network.Name)
+		return nil
+	}
+	if owner != (signing.Address{}) && owner != state.Owner {
+		c.addDifference("the owner is %s, not %s; the current owner must call transferOwnership, "+
+			"then the new owner must call acceptOwnership", state.Owner, owner)
+	}
+	if state.Pending != (signing.Address{}) && state.Pending != owner {
+		list := &c.Differences
+		if owner == (signing.Address{}) { // the transfer may be intended
+			list = &c.Warnings
+		}
+		*list = append(*list, fmt.Sprintf("%s is the pending owner and can take over at any time; "+
+			"to cancel that, the owner must call transferOwnership with the zero address", state.Pending))
+	}
+	c.warn(state, network, now)
+	plan := c.plan(state, network, now)
+	c.Differences = append(c.Differences, plan.Differences...)
+	if len(plan.Calls) > 0 && state.Owner == (signing.Address{}) {
+		c.addDifference("the contract has no owner and cannot be reconfigured; deploy a new contract")
+		return nil
+	}
+	c.Calls, err = encodeCalls(plan.Calls...)
+	return err
+}
+
+// plan returns the differences and the calls that fix them. The owner may have chosen the contract's maxAge, so
+// a roster change keeps it. It may also be left over from another interval, which the chain doesn't reveal.
+func (c *Comparison) plan(state State, network Network, now time.Time) contracts.Plan {
+	if network.IsMaxAgeChosen || network.MaxAge == 0 || network.MaxAge == state.MaxAge {
+		return state.Plan(network.Goal, now)
+	}
+	rosterOnly := state.Plan(contracts.Goal{Roster: network.Roster, Round: network.Round}, now)
+	if state.MaxAge > network.MaxAge+maxAgeTolerance {
+		return c.planLongMaxAge(rosterOnly, state.Plan(network.Goal, now), network.MaxAge)
+	}
+	expiresBetweenPrices := state.MaxAge <= network.MaxAge-maxAgeMargin
+	if expiresBetweenPrices && len(rosterOnly.Differences) == 0 {
+		c.Warnings = append(c.Warnings, fmt.Sprintf("the call raises maxAge; if the owner chose %d s, "+
+			"don't send it, and pass --max-age %[1]ds", c.MaxAge))
+		return state.Plan(network.Goal, now)
+	}
+	c.Warnings = append(c.Warnings, fmt.Sprintf("keeping the contract's maxAge of %d s; if the owner didn't choose it, "+
+		"pass --max-age %ds, the default for this network; --max-age %[1]ds silences this warning", c.MaxAge, network.MaxAge/time.Second))
+	return rosterOnly
+}
+
+// planLongMaxAge counts a maxAge far above the default as a difference. A slow chain may need it, so the call that
+// lowers it carries a warning, which keeps the call out of --data.
+func (c *Comparison) planLongMaxAge(rosterOnly, lowering contracts.Plan, standard time.Duration) contracts.Plan {
+	seconds := int64(standard / time.Second)
+	c.Warnings = append(c.Warnings, fmt.Sprintf("anyone can push or read a signed price that is up to %d s old; "+
+		"pass --max-age %ds to lower maxAge to this network's default, or --max-age %[1]ds if the owner chose it",
+		c.MaxAge, seconds))
+	if len(rosterOnly.Differences) > 0 {
+		c.addDifference("maxAge is %d s instead of %d s, and the calls that change the roster keep it", c.MaxAge, seconds)
+		return rosterOnly
+	}
+	if len(lowering.Calls) > 0 {
+		lowering.Calls[0].Warning = fmt.Sprintf(
+			"this call lowers maxAge, so --data prints it only with --max-age %ds", seconds)
+	}
+	if len(lowering.Calls) > 1 {
+		lowering.Calls[0].Warning += "; the other calls only restore the scheduled changes that it cancels"
+	}
+	return lowering
+}
+
+// withholdCalls keeps all calls out of --data, because the roster may be outdated. Only the operators can tell, since
+// a current roster looks the same after 'org change --cancel', or if a stolen key's line was replaced by hand.
+func (c *Comparison) withholdCalls() {
+	c.Warnings = append(c.Warnings, "this roster may be outdated, because the contract has a set of signers "+
+		"that it never had; a call could restore a stolen key")
+	c.Calls[0].Warning = strings.TrimSuffix(
+		"have the operators confirm this roster, and then pass --roster-is-current; "+c.Calls[0].Warning, "; ")
+}
+
+func (c *Comparison) addDifference(format string, args ...any) {
+	c.Differences = append(c.Differences, fmt.Sprintf(format, args...))
+}
+
+func (c *Comparison) warn(state State, network Network, now time.Time) {
+	c.Warnings = append(c.Warnings, network.KeyWarnings(state.Owner, now)...)
+	c.Warnings = append(c.Warnings, network.maxAgeWarnings()...)
+	if network.Name == "" {
+		c.Warnings = append(c.Warnings, "the network name was not checked; pass --network to check it")
+	}
+	if network.MaxAge == 0 {
+		c.Warnings = append(c.Warnings, "maxAge was not checked; pass --interval to check it")
+	}
+}
