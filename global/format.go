@@ -22,3 +22,11 @@ func Plural(n int, noun string) string {
 func Percent[T int64 | uint64](ppm T, decimals int) string {
 	return strconv.FormatFloat(float64(ppm)/1e4, 'f', decimals, 64) + "%"
 }
+
+// OneIf returns a condition as the value of a metric: 1 or 0.
+func OneIf(condition bool) float64 {
+	if condition {
+		return 1
+	}
+	return 0
+}

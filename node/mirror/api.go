@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
@@ -29,7 +30,6 @@ type service struct {
 	*status
 	mirror  *mirror
 	cfg     *config.Config
-	given   store.Pace // from the flags; the interval may be missing
 	feed    *api.Feed
 	started time.Time
 
@@ -42,8 +42,8 @@ type service struct {
 	series     *store.Series
 }
 
-func newService(m *mirror, status *status, cfg *config.Config, timing store.Pace) *service {
-	s := &service{status: status, mirror: m, cfg: cfg, given: timing, latest: map[price.Pair]consensus.Row{}}
+func newService(m *mirror, status *status, cfg *config.Config) *service {
+	s := &service{status: status, mirror: m, cfg: cfg, latest: map[price.Pair]consensus.Row{}}
 	s.roster = health.Check{Name: "roster", State: health.OK, Detail: "not compared yet"}
 	s.started = time.Now()
 	s.feed = api.NewFeed(s.started, s.Recorded)
@@ -52,7 +52,7 @@ func newService(m *mirror, status *status, cfg *config.Config, timing store.Pace
 
 // load reads the newest price of each pair, so that the API works even if no source does.
 func (s *service) load(ctx context.Context) error {
-	pairs, err := store.NewSeries(s.mirror.prices, s.mirror.policy.Network, s.given, time.Now).Pairs(ctx)
+	pairs, err := store.NewSeries(s.mirror.prices, s.mirror.policy.Network, s.mirror.Pace, time.Now).Pairs(ctx)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (s *service) refresh(ctx context.Context) {
 		s.record(databaseTask, err)
 	}
 	q := store.Query{Network: m.policy.Network, Pair: s.Pairs()[0]}
-	timing, err := s.given.Infer(ctx, m.prices, q, config.Default().FetchPriceInterval)
+	timing, err := m.Pace.Infer(ctx, m.prices, q, config.Default().FetchPriceInterval)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.series == nil || err == nil && timing != s.timing {
@@ -102,11 +102,7 @@ func (s *service) querySources(ctx context.Context) {
 	}
 	s.halted, s.roster = halted, roster
 	s.mu.Unlock()
-	stalled := 0.0
-	if s.isStalled(ctx, nodes) {
-		stalled = 1
-	}
-	s.stalled.Set(stalled)
+	s.stalled.Set(global.OneIf(s.isStalled(ctx, nodes)))
 }
 
 func (s *service) counted(src *source, r result, row *consensus.Row) {
@@ -206,7 +202,7 @@ func (s *service) roundContains(ctx context.Context, row *consensus.Row, at time
 	if at.Sub(row.RoundTime.Time) < time.Second { // no round is shorter
 		return true
 	}
-	grid := consensus.Policy{Interval: s.given.Interval}
+	grid := consensus.Policy{Interval: s.mirror.Pace.Interval}
 	if grid.Interval == 0 || grid.RoundAt(at) != row.Round() {
 		return false
 	}
@@ -285,7 +281,7 @@ func (s *service) Checks() []health.Check {
 	}
 	s.mu.Lock()
 	roster := s.roster
-	for _, pair := range s.mirror.expected {
+	for _, pair := range s.mirror.Expected {
 		if _, found := s.latest[pair]; !found && !s.halted[pair] {
 			stale = append(stale, string(pair)+" (no price yet)")
 		}
@@ -298,7 +294,7 @@ func (s *service) Checks() []health.Check {
 // decides that, because a source could call a pair retired to hide that it withholds prices. The list may predate a new
 // pair, so a pair that was signed while the mirror ran doesn't count.
 func (s *service) isRetired(pair price.Pair, lastRound time.Time) bool {
-	listed := s.mirror.listed
+	listed := s.mirror.Listed
 	if slices.Contains(listed, pair) || !lastRound.Before(s.started) {
 		return false
 	}

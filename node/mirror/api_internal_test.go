@@ -24,7 +24,7 @@ func TestOnlyTheContainingRoundIsFinal(t *testing.T) {
 	} {
 		network, rows := historyUntil(t, bubbleStart.Add(test.spacing), test.spacing, 3, 1)
 		s := serviceOf(t, network)
-		s.given.Interval, s.timing.Interval = test.given, test.spacing
+		s.mirror.Pace.Interval, s.timing.Interval = test.given, test.spacing
 		if _, err := s.mirror.prices.Insert(t.Context(), rows); err != nil {
 			t.Fatal(err)
 		}

@@ -100,9 +100,9 @@ func TestBookmarkDoesNotHideUnreadRows(t *testing.T) {
 		},
 		"--since was later": func(t *testing.T, s *service) {
 			t.Helper()
-			s.mirror.bookmarkDir, s.mirror.start = t.TempDir(), global.RFC3339(rows[5].RoundTime.Time)
+			s.mirror.bookmarkDir, s.mirror.Since = t.TempDir(), global.RFC3339(rows[5].RoundTime.Time)
 			runFor(t, s, time.Second)
-			s.mirror.start = ""
+			s.mirror.Since = ""
 		},
 		"the roster was wrong": func(t *testing.T, s *service) {
 			t.Helper()

@@ -35,12 +35,14 @@ type bookmarkState struct {
 	Rescan time.Time
 }
 
-// bookmarkDir returns the directory for a database's bookmarks. With SQLite, they share the database's volume.
-func bookmarkDir(databaseURL, dataDir string) string {
-	if file, ok := config.EmbeddedStore(databaseURL); ok {
-		return file + "-mirror"
+// locateBookmarks chooses the directory for the database's bookmarks. With SQLite, they share the database's volume.
+func (m *mirror) locateBookmarks(dataDir string) {
+	if file, ok := config.EmbeddedStore(m.Database); ok {
+		m.bookmarkDir = file + "-mirror"
+		return
 	}
-	return filepath.Join(dataDir, "mirror")
+	m.bookmarkDir = filepath.Join(dataDir, "mirror")
+	m.databaseID += " " + config.RedactURL(m.Database) // a copy has the same ID, and may share the directory
 }
 
 // openBookmark loads a source's bookmark. Without a usable file, the whole history is unread.

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
-	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/api"
@@ -26,18 +25,11 @@ const (
 
 // Follow copies the sources and serves the API until ctx is canceled.
 func Follow(ctx context.Context, o Options, cfg *config.Config, log *slog.Logger, version string) error {
-	return run(ctx, o, func(m *mirror) error {
-		m.bookmarkDir = bookmarkDir(o.Database, cfg.DataDir)
-		if _, isFile := config.EmbeddedStore(o.Database); !isFile { // a copy has the same ID, and may share the directory
-			m.databaseID += " " + config.RedactURL(o.Database)
-		}
-		return m.follow(ctx, cfg, o.Pace, log, version)
-	})
+	return run(ctx, o, func(m *mirror) error { return m.follow(ctx, cfg, log, version) })
 }
 
-func (m *mirror) follow(
-	ctx context.Context, cfg *config.Config, timing store.Pace, log *slog.Logger, version string,
-) error {
+func (m *mirror) follow(ctx context.Context, cfg *config.Config, log *slog.Logger, version string) error {
+	m.locateBookmarks(cfg.DataDir)
 	server, err := api.Listen(ctx, api.Options{
 		Addr: cfg.APIAddr, MetricsAddr: cfg.MetricsAddr, Origins: cfg.APIOrigins, Version: version, Log: log,
 	})
@@ -45,8 +37,7 @@ func (m *mirror) follow(
 		return fmt.Errorf("%w; choose another address with --addr", err)
 	}
 	log.Info("HTTP server started", "addr", server.Addr(), "version", version)
-	status := newStatus(log, server.Metrics())
-	served := newService(m, status, cfg, timing)
+	served := newService(m, newStatus(log, server.Metrics()), cfg)
 	m.observer = served
 	group, ctx := errgroup.WithContext(ctx)
 	start := func(run func()) { group.Go(func() error { run(); return nil }) }

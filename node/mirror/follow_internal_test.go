@@ -189,7 +189,7 @@ func TestRestartFillsGapsAtOnce(t *testing.T) {
 			a := newArchive(t, rows, 50, -1)
 			synctest.Test(t, func(t *testing.T) {
 				s := follower(t, network, test.has, a)
-				s.mirror.start = test.since
+				s.mirror.Since = test.since
 				runFor(t, s, time.Second)
 				expectStored(t, s, len(rows)-test.missing)
 			})
@@ -310,7 +310,7 @@ func TestFileIsCopiedInFullAfterDatabaseError(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		s := follower(t, network, nil)
-		s.mirror.sources, s.mirror.start = []*source{{name: file}}, "25m"
+		s.mirror.sources, s.mirror.Since = []*source{{name: file}}, "25m"
 		s.mirror.prices = &watched{Prices: s.mirror.prices, insertsUntilFailure: 2}
 		runFor(t, s, 2*retryPause)
 		expectStored(t, s, len(rows))
@@ -397,7 +397,7 @@ func TestBackfillLeavesNoHolesBetweenParts(t *testing.T) {
 		archive := newArchive(t, rows, 500, test.broken)
 		synctest.Test(t, func(t *testing.T) {
 			s := follower(t, network, rows[59:], archive)
-			s.mirror.start = test.since
+			s.mirror.Since = test.since
 			<-time.After(time.Second / 2)
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
 			defer cancel()

@@ -43,11 +43,9 @@ type Options struct {
 
 // mirror copies prices from its sources into one database. It is safe for concurrent use.
 type mirror struct {
-	expected []price.Pair     // the network's pairs, if --signers is a directory
-	listed   []price.Pair     // the network's pairs, if the directory or GP_PAIRS names them
+	Options
 	policy   consensus.Policy // only the network, the roster and the clock skew are set
 	sources  []*source
-	start    string // --since, which may be relative to the current time
 	prices   store.Prices
 	observer observer
 	writing  sync.Mutex // keeps two scans from inserting different rows for one pair and round
@@ -61,10 +59,7 @@ func (m *mirror) lastStarted() time.Time { return time.Now().Add(m.policy.ClockS
 
 // run opens the sources and the database, calls work, and closes them.
 func run(ctx context.Context, o Options, work func(*mirror) error) (err error) {
-	m := &mirror{
-		policy: consensus.Policy{Network: o.Network, Dated: o.Roster, ClockSkew: o.ClockSkew},
-		start:  o.Since, expected: o.Expected, listed: o.Listed,
-	}
+	m := &mirror{Options: o, policy: consensus.Policy{Network: o.Network, Dated: o.Roster, ClockSkew: o.ClockSkew}}
 	for _, name := range o.Sources {
 		src, err := newSource(name, o.Stdin)
 		if err != nil {
@@ -73,7 +68,7 @@ func run(ctx context.Context, o Options, work func(*mirror) error) (err error) {
 		m.sources = append(m.sources, src)
 	}
 	defer m.closeSources()
-	if err := m.openSources(ctx, o.Database); err != nil {
+	if err := m.openSources(ctx); err != nil {
 		return err
 	}
 	if m.prices, err = store.Open(ctx, o.Database); err != nil {

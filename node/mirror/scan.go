@@ -109,7 +109,7 @@ func (m *mirror) copyAll(ctx context.Context, src *source) (tally, error) {
 
 // limit returns since, or --since if that is later.
 func (m *mirror) limit(since time.Time) time.Time {
-	if limit, err := input.Start(m.start, time.Now()); err == nil && limit.After(since) {
+	if limit, err := input.Start(m.Since, time.Now()); err == nil && limit.After(since) {
 		return limit
 	}
 	return since

@@ -178,10 +178,25 @@ func (s *source) readPages(ctx context.Context, to *scan) error {
 }
 
 func (s *source) offerPage(ctx context.Context, to *scan, p *page) {
+	whyJunk := errUnreadable
 	if s.database != nil {
-		offerDecoded(ctx, to, p)
-		return
+		whyJunk = errMalformedRows
+		for i := range p.decoded {
+			row := &p.decoded[i]
+			if err := to.offer(ctx, row, to.check(row)); err != nil {
+				to.skip(invalid, row.ID.String(), err)
+			}
+		}
+	} else {
+		s.offerJSON(ctx, to, p)
 	}
+	if p.Junk > 0 {
+		to.skip(invalid, fmt.Sprintf("%d rows near %s", p.Junk, input.FormatTime(to.oldest)), whyJunk)
+	}
+}
+
+// offerJSON passes a node's rows to the scan, and records whether the node calls them recorded.
+func (s *source) offerJSON(ctx context.Context, to *scan, p *page) {
 	vote := int32(-1)
 	if p.Source != "" {
 		vote = 1
@@ -202,9 +217,6 @@ func (s *source) offerPage(ctx context.Context, to *scan, p *page) {
 		} else if !to.oldest.IsZero() { // offer also accepts rows that are too old to be verified
 			s.replay.Store(vote)
 		}
-	}
-	if p.Junk > 0 {
-		to.skip(invalid, fmt.Sprintf("%d rows near %s", p.Junk, input.FormatTime(to.oldest)), errUnreadable)
 	}
 }
 

@@ -51,14 +51,13 @@ func isSQLiteFile(path string) bool {
 	return err == nil && string(header) == want
 }
 
-// openSources opens the sources that are databases. target is the URL of the mirror's own database. Call closeSources
-// even after an error.
-func (m *mirror) openSources(ctx context.Context, target string) (err error) {
+// openSources opens the sources that are databases. Call closeSources even after an error.
+func (m *mirror) openSources(ctx context.Context) (err error) {
 	for _, src := range m.sources {
 		if src.database == nil {
 			continue
 		}
-		if isSameFile(src.database.url, target) { // the reader would release the writer's locks
+		if isSameFile(src.database.url, m.Database) { // the reader would release the writer's locks
 			return fmt.Errorf("%w: --from %s is the database to copy into; pass another as --database",
 				global.ErrUsage, src.name)
 		}
@@ -127,16 +126,3 @@ func (d *database) otherNetworks(ctx context.Context, network string) ([]string,
 }
 
 var errMalformedRows = errors.New("a column has a malformed value; repair the rows, or copy them from another source")
-
-// offerDecoded passes a database's page to the scan.
-func offerDecoded(ctx context.Context, to *scan, p *page) {
-	for i := range p.decoded {
-		row := &p.decoded[i]
-		if err := to.offer(ctx, row, to.check(row)); err != nil {
-			to.skip(invalid, row.ID.String(), err)
-		}
-	}
-	if p.Junk > 0 {
-		to.skip(invalid, fmt.Sprintf("%d rows near %s", p.Junk, input.FormatTime(to.oldest)), errMalformedRows)
-	}
-}

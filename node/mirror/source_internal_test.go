@@ -36,7 +36,7 @@ func serviceOf(t *testing.T, network *storetest.Network, handlers ...http.Handle
 		m.sources = append(m.sources, &source{name: server.URL, client: api.NewClient(server.URL)})
 	}
 	status := newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	s := newService(m, status, new(config.Config), store.Pace{})
+	s := newService(m, status, new(config.Config))
 	m.observer, s.timing.Interval = s, time.Minute
 	return s
 }

@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/gossip-price/gossip-price/global/price"
@@ -44,18 +43,9 @@ func (s *service) isStalled(ctx context.Context, nodes []*api.Client) bool {
 func confirmRound(ctx context.Context, nodes []*api.Client, pairs []price.Pair, round time.Time) bool {
 	ctx, cancel := context.WithTimeout(ctx, minPause)
 	defer cancel()
-	responses := make([]*api.Pairs, len(nodes))
-	var requests sync.WaitGroup
-	for i, node := range nodes {
-		requests.Go(func() {
-			if response := new(api.Pairs); node.Get(ctx, "/v1/pairs", nil, response) == nil {
-				responses[i] = response
-			}
-		})
-	}
-	requests.Wait()
+	responses := api.GetFromAll[api.Pairs](ctx, nodes, "/v1/pairs")
 	// A source that lists no pair, such as a mirror that is still empty, hasn't retired any.
-	responses = slices.DeleteFunc(responses, func(response *api.Pairs) bool { return response == nil || len(response.Pairs) == 0 })
+	responses = slices.DeleteFunc(responses, func(response *api.Pairs) bool { return len(response.Pairs) == 0 })
 	for _, pair := range pairs {
 		listings, votes := 0, 0
 		for _, response := range responses {
@@ -64,7 +54,7 @@ func confirmRound(ctx context.Context, nodes []*api.Client, pairs []price.Pair, 
 				continue
 			}
 			listings++
-			if p := &response.Pairs[i]; p.RoundTime.Equal(round) && (p.Halted || p.Stale != nil && !*p.Stale) {
+			if response.Pairs[i].Confirms(round) {
 				votes++
 			}
 		}

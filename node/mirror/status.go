@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/health"
 )
@@ -93,11 +94,7 @@ func (s *status) record(task string, err error) {
 }
 
 func (s *status) polled(src *source, err error) {
-	up := 0.0
-	if err == nil {
-		up = 1
-	}
-	s.sourceUp.WithLabelValues(src.name).Set(up)
+	s.sourceUp.WithLabelValues(src.name).Set(global.OneIf(err == nil))
 	s.record(src.name, err)
 }
 

@@ -17,7 +17,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
-	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
@@ -41,7 +40,7 @@ func TestPriceCheckNamesThePairsThatTheAPIMarksStale(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			status := newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-			s := newService(new(mirror), status, new(config.Config), store.Pace{})
+			s := newService(new(mirror), status, new(config.Config))
 			s.timing.Interval = time.Minute
 			for pair, age := range test.ages {
 				s.advance(&consensus.Row{Pair: pair, RoundTime: consensus.Time{Time: time.Now().Add(-age)}})
@@ -79,8 +78,8 @@ func TestMirrorPassesOnItsSourcesHalts(t *testing.T) {
 	node := httptest.NewServer(haltReport("EUR-USD"))
 	defer node.Close()
 	m := &mirror{sources: []*source{{name: "file"}, {name: "node", client: api.NewClient(node.URL)}}}
-	m.policy.Dated, m.expected = roster.Plain(nil, 3), []price.Pair{"EUR-USD"}
-	s := newService(m, newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry()), new(config.Config), store.Pace{})
+	m.policy.Dated, m.Expected = roster.Plain(nil, 3), []price.Pair{"EUR-USD"}
+	s := newService(m, newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry()), new(config.Config))
 	s.timing.Interval = time.Minute
 	s.advance(&consensus.Row{Pair: "EUR-USD", RoundTime: consensus.Time{Time: time.Now().Add(-48 * time.Hour)}})
 	s.querySources(t.Context())
@@ -159,8 +158,8 @@ func TestMirrorReportsAHaltBeforeThePairsFirstPrice(t *testing.T) {
 
 func TestPriceCheckNamesAPairOfTheDirectoryThatHasNoPrice(t *testing.T) {
 	t.Parallel()
-	m := &mirror{expected: []price.Pair{"ACME-USD", "ETH-USD"}}
-	s := newService(m, newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry()), new(config.Config), store.Pace{})
+	m := &mirror{Options: Options{Expected: []price.Pair{"ACME-USD", "ETH-USD"}}}
+	s := newService(m, newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry()), new(config.Config))
 	s.timing.Interval = time.Minute
 	s.advance(&consensus.Row{Pair: "ETH-USD", RoundTime: consensus.Time{Time: time.Now()}})
 	checks := s.Checks()
@@ -187,7 +186,7 @@ func TestPriceCheckIgnoresOnlyRetiredPairs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			status := newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-			s := newService(&mirror{listed: test.listed}, status, new(config.Config), store.Pace{})
+			s := newService(&mirror{Options: Options{Listed: test.listed}}, status, new(config.Config))
 			s.timing.Interval, s.started = 10*time.Minute, time.Now().Add(-test.uptime)
 			s.advance(&consensus.Row{Pair: "ETH-USD", RoundTime: consensus.Time{Time: time.Now()}})
 			s.advance(&consensus.Row{Pair: "BTC-USD", RoundTime: consensus.Time{Time: time.Now().Add(-time.Hour)}})

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,7 +84,7 @@ func (r *Relay) readStream(ctx context.Context, node *api.Client, opened func())
 // recall fetches the earlier prices that the contract would still accept, in case there was a move while the
 // relay wasn't listening. A failure doesn't end the stream, which works without the node's database.
 func (r *Relay) recall(ctx context.Context, node *api.Client) {
-	since := time.Now().Add(-r.snapshot().settings.MaxAge).UTC().Format(time.RFC3339)
+	since := global.RFC3339(time.Now().Add(-r.snapshot().settings.MaxAge))
 	for _, pair := range r.Pairs {
 		var page struct{ Prices []consensus.Row }
 		err := node.Get(ctx, "/v1/prices", url.Values{"pair": {string(pair)}, "since": {since}, "limit": {"500"}}, &page)
@@ -139,16 +140,10 @@ func (r *Relay) cacheRows(node string, rows []consensus.Row) error {
 	for _, row := range rows {
 		r.noteUnpushed(row)
 		added, err := r.cache.Add(node, row, time.Now())
-		recalled := false
-		if !added && err == nil { // anyone can still push a superseded row
-			recalled = r.cache.Recall(row, time.Now())
-		}
-		if added || recalled {
+		if added || err == nil && r.cache.Recall(row, time.Now()) { // anyone can still push a superseded row
 			global.Notify(r.wake)
 		}
-		if first == nil {
-			first = err
-		}
+		first = cmp.Or(first, err)
 	}
 	return first
 }

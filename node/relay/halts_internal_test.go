@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/skip"
@@ -107,7 +108,7 @@ func TestHaltDoesNotExcuseAWrongOrMissingPrice(t *testing.T) {
 				w.wait(settle)
 				r.update(func(s *status) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
 				r.expectChain(test.state, test.detail)
-				if got, want := r.gauge("halted"), oneIf(test.state == health.OK); got != want {
+				if got, want := r.gauge("halted"), global.OneIf(test.state == health.OK); got != want {
 					w.t.Errorf("halted gauge = %v, want %v", got, want)
 				}
 			})

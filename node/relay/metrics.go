@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -33,7 +34,7 @@ func (r *Relay) registerGauges() gauges {
 	with.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "gossip_price_relay_ready",
 		Help: "1 if the relay is ready (a node is streaming prices and the contract is up to date), else 0.",
-	}, func() float64 { return oneIf(len(r.Ready()) == 0) })
+	}, func() float64 { return global.OneIf(len(r.Ready()) == 0) })
 	g := gauges{
 		rounds: with.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "gossip_price_relay_round_seconds",
@@ -50,12 +51,12 @@ func (r *Relay) registerGauges() gauges {
 			Name:        "gossip_price_relay_halted",
 			Help:        "1 if the pair's on-chain price is overdue because the nodes report a halt, else 0.",
 			ConstLabels: prometheus.Labels{"pair": string(pair)},
-		}, func() float64 { return oneIf(r.isHalted(new(r.snapshot()), i, time.Now())) })
+		}, func() float64 { return global.OneIf(r.isHalted(new(r.snapshot()), i, time.Now())) })
 		with.NewGaugeFunc(prometheus.GaugeOpts{
 			Name:        "gossip_price_relay_nodes_silent",
 			Help:        "1 if the nodes have stopped sending the pair's prices, and report no halt or quiet market, else 0.",
 			ConstLabels: prometheus.Labels{"pair": string(pair)},
-		}, func() float64 { return oneIf(r.isSilent(pair)) })
+		}, func() float64 { return global.OneIf(r.isSilent(pair)) })
 	}
 	return g
 }
@@ -66,11 +67,4 @@ func (g *gauges) setRound(pair price.Pair, stored contracts.Stored) {
 		round = stored.Round.Unix()
 	}
 	g.rounds.WithLabelValues(string(pair)).Set(float64(round))
-}
-
-func oneIf(condition bool) float64 {
-	if condition {
-		return 1
-	}
-	return 0
 }

@@ -119,10 +119,7 @@ func (r *Relay) queryLatePairs(ctx context.Context, nodes []*api.Client) {
 // nodesConfirm reports whether at least half of the responses have the given round as the pair's latest, and don't
 // expect a newer one yet.
 func nodesConfirm(responses []*api.Pairs, pair price.Pair, round time.Time) bool {
-	confirms := func(p api.Pair) bool {
-		isFresh := p.Stale != nil && !*p.Stale // a node that doesn't say confirms nothing
-		return p.Pair == pair && p.RoundTime.Equal(round) && (p.Halted || isFresh)
-	}
+	confirms := func(p api.Pair) bool { return p.Pair == pair && p.Confirms(round) }
 	votes := 0
 	for _, response := range responses {
 		if slices.ContainsFunc(response.Pairs, confirms) {

@@ -1,6 +1,8 @@
-// Command demo shows prices arriving on chain. It runs a four-node network, a simulated Ethereum chain with
-// the GossipPrice contract, and a relay, all in one process. Given a pair as its argument, it instead reads
-// that pair's price from a running demo.
+// Command demo shows prices arriving on chain, from a four-node network through a relay to the GossipPrice contract on
+// a simulated Ethereum chain, all in one process. It may use the devnet, the relay and the contracts, and listens only
+// on loopback.
+//
+// Given a pair as its argument, it instead reads that pair's price from a running demo.
 package main
 
 import (

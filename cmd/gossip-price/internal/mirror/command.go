@@ -1,4 +1,5 @@
-// Package mirror implements the mirror command. It parses the flags, and leaves the copying to node/mirror.
+// Package mirror owns the flags and help of the mirror command. It may use cli and the settings, and leaves the
+// copying to node/mirror.
 package mirror
 
 import (

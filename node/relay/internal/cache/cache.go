@@ -1,4 +1,5 @@
-// Package cache stores the verified prices that a relay has received from its nodes.
+// Package cache owns the verified prices that a relay has received from its nodes. It may use consensus, the roster
+// and the contract's settings, but no network or disk.
 //
 // It keeps several recent prices per pair. The older ones show how long an update has been due, and they are
 // the only ones that a chain with a lagging clock accepts.

@@ -1,4 +1,5 @@
-// Package evmrpc is a JSON-RPC client for EVM chains that asks as little of a server as it can.
+// Package evmrpc owns a JSON-RPC client for EVM chains that asks as little of a server as it can, with its retries and
+// its choice of providers. It may use the network, the settings and the contracts' errors, but no key and no node.
 //
 // go-ethereum's ethclient expects a server like its own. It sends calldata as "input", which GoQuorum and Viction
 // silently ignore, and it rejects a block or receipt that is missing any of Ethereum's fields. This client has the

@@ -1,6 +1,7 @@
 package sender
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -10,7 +11,6 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum"
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/gossip-price/gossip-price/deploy/contracts"
@@ -29,9 +29,6 @@ const (
 	maxRevertPause   = 5 * time.Minute
 )
 
-// Receipt is the outcome of a mined transaction.
-type Receipt = evmrpc.Receipt
-
 // sentTx is a transaction that may have reached the mempool.
 type sentTx struct {
 	*types.Transaction
@@ -46,12 +43,14 @@ func (s *Sender) awaitReceipt(tx *types.Transaction) {
 
 // readReceipts finds the transaction that was mined for each used nonce, and records its outcome.
 func (s *Sender) readReceipts(ctx context.Context, now time.Time) (err error) {
-	receipts := make([]*Receipt, len(s.sent))
+	receipts := make([]*evmrpc.Receipt, len(s.sent))
 	var calls sync.WaitGroup
 	for i, tx := range s.sent {
 		if tx.Nonce() < s.account.Nonce {
 			s.sent[i].attempts++
-			calls.Go(func() { receipts[i] = fetchReceipt(ctx, s.Chain, tx.Hash()) })
+			// Without a receipt, the transaction counts at its maximum cost, and the contract's state shows whether the
+			// prices arrived.
+			calls.Go(func() { receipts[i], _ = s.Chain.Receipt(ctx, tx.Hash()) })
 		}
 	}
 	calls.Wait()
@@ -85,17 +84,7 @@ func (s *Sender) settle(tx *types.Transaction, cost *big.Int) error {
 	return err
 }
 
-// fetchReceipt returns nil on error. Without a receipt, the transaction counts at its maximum cost, and the
-// contract's state shows whether the prices arrived.
-func fetchReceipt(ctx context.Context, chain Chain, hash common.Hash) *Receipt {
-	receipt, err := chain.Receipt(ctx, hash)
-	if err != nil {
-		return nil
-	}
-	return receipt
-}
-
-func (s *Sender) recordReceipt(ctx context.Context, tx *types.Transaction, r *Receipt, now time.Time) {
+func (s *Sender) recordReceipt(ctx context.Context, tx *types.Transaction, r *evmrpc.Receipt, now time.Time) {
 	s.mined = r
 	if *tx.To() != s.Contract {
 		return
@@ -130,7 +119,7 @@ var errOutOfGas = errors.New("out of gas")
 
 // explainRevert replays the call at the transaction's block, because receipts don't include a revert reason.
 // The replay takes precedence over GasUsed, which some chains, such as Monad, always set to the gas limit.
-func (s *Sender) explainRevert(ctx context.Context, tx *types.Transaction, r *Receipt) error {
+func (s *Sender) explainRevert(ctx context.Context, tx *types.Transaction, r *evmrpc.Receipt) error {
 	call := ethereum.CallMsg{From: s.payer(), To: tx.To(), Data: tx.Data()}
 	_, err := s.Chain.CallContract(ctx, call, r.BlockNumber)
 	if refusal, reverted := errors.AsType[contracts.Refusal](contracts.PlainError(err, s.RPC)); reverted {
@@ -145,11 +134,7 @@ func (s *Sender) explainRevert(ctx context.Context, tx *types.Transaction, r *Re
 
 // costOf returns a transaction's cost in wei. So that one bad receipt can't use up the daily limit, gas counts
 // at most at what the transaction offered, and rollup fees together at most at a tenth of the limit.
-func (s *Sender) costOf(tx *types.Transaction, r *Receipt) *big.Int {
-	gasPrice := r.EffectiveGasPrice
-	if gasPrice == nil {
-		gasPrice = tx.GasFeeCap()
-	}
-	gas := smaller(new(big.Int).Mul(gasPrice, new(big.Int).SetUint64(r.GasUsed)), tx.Cost())
-	return new(big.Int).Add(gas, smaller(&r.RollupFee, new(big.Int).Div(s.MaxSpend, big.NewInt(10))))
+func (s *Sender) costOf(tx *types.Transaction, r *evmrpc.Receipt) *big.Int {
+	gas := smaller(times(cmp.Or(r.EffectiveGasPrice, tx.GasFeeCap()), r.GasUsed), tx.Cost())
+	return sum(gas, smaller(&r.RollupFee, divided(s.MaxSpend, 10)))
 }

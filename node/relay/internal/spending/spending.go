@@ -1,6 +1,8 @@
-// Package spending tracks the fees that a relay has paid today. A transaction counts at its maximum cost from
-// before it is sent until its receipt shows the actual cost. The total is stored in a file, so that the daily
-// limit still applies to a relay that keeps restarting.
+// Package spending owns the total of the fees that a relay has paid today. It may use one file and the clock, but no
+// network.
+//
+// A transaction counts at its maximum cost from before it is sent until its receipt shows the actual cost. The total
+// is stored, so that the daily limit still applies to a relay that keeps restarting.
 package spending
 
 import (
