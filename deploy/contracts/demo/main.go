@@ -137,18 +137,10 @@ func (p program) dataDir(chainPort int) (string, error) {
 func (p program) knownChains() []string {
 	urls := []string{urlOf(p.preferred.chain)}
 	for port := p.preferred.chain + 1; port < p.preferred.chain+portsToTry; port++ {
-		if p.hasDataDir(port) {
+		dataDir, _ := p.dataDir(port) // "" without a home directory
+		if _, err := os.Stat(dataDir); err == nil {
 			urls = append(urls, urlOf(port))
 		}
 	}
 	return urls
-}
-
-func (p program) hasDataDir(chainPort int) bool {
-	dataDir, err := p.dataDir(chainPort)
-	if err != nil {
-		return false
-	}
-	_, err = os.Stat(dataDir)
-	return err == nil
 }

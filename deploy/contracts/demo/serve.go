@@ -77,7 +77,7 @@ func (d demo) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return relay.Serve(ctx, settings, newRelayLog(d.out), "demo")
+		return relay.Serve(ctx, settings, slog.New(relayLog{slog.NewTextHandler(d.out, nil), d.out}), "demo")
 	})
 	d.announceFirstPrice(ctx)
 	return g.Wait()
@@ -146,10 +146,6 @@ func (d demo) announceFirstPrice(ctx context.Context) {
 type relayLog struct {
 	slog.Handler
 	out io.Writer
-}
-
-func newRelayLog(out io.Writer) *slog.Logger {
-	return slog.New(relayLog{slog.NewTextHandler(out, nil), out})
 }
 
 // Handle implements slog.Handler.

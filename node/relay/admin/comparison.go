@@ -98,7 +98,8 @@ func (c *Comparison) plan(state State, network Network, now time.Time) contracts
 		return state.Plan(network.Goal, now)
 	}
 	c.Warnings = append(c.Warnings, fmt.Sprintf("keeping the contract's maxAge of %d s; if the owner didn't choose it, "+
-		"pass --max-age %ds, the default for this network; --max-age %[1]ds silences this warning", c.MaxAge, network.MaxAge/time.Second))
+		"pass --max-age %ds, the default for this network; --max-age %[1]ds silences this warning",
+		c.MaxAge, network.MaxAge/time.Second))
 	return rosterOnly
 }
 

@@ -93,7 +93,7 @@ var (
 // batchTooLargeText matches the rejections that a transaction with fewer prices might avoid: too much gas, too many
 // bytes, or too high a total fee. The pattern is wide, because a mistake only leads to attempts with smaller batches.
 //
-// The relay's callTooLargeText decides whether to stop repeating a read. It is narrower, and leaves out the fee caps.
+// evmrpc's callTooLargeText decides whether to stop repeating a read. It is narrower, and leaves out the fee caps.
 var batchTooLargeText = anyCase(`out ?of ?gas|gas ?(limit|cap|required)|(fee|configured) cap|` +
 	`oversized|too (large|big)|size`)
 
