@@ -55,7 +55,8 @@ func Read(file io.Reader, pair price.Pair) ([]price.Price, error) {
 		return nil, err
 	}
 	r := &recording{pair: pair, separator: table.Separator, rows: rows}
-	for _, step := range []func() error{r.dropUntimedRows, r.selectPair, r.rejectSplitPrices, r.parsePrices, r.orderByTime} {
+	steps := []func() error{r.dropUntimedRows, r.selectPair, r.rejectSplitPrices, r.parsePrices, r.orderByTime}
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return nil, err
 		}
