@@ -6,7 +6,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 )
 
@@ -122,8 +121,6 @@ type Own struct {
 	Rounds   int  // rounds with a result from an attempt that this node observed in
 	Included bool // the result of the latest finished round includes this node's observation
 	Missing  int  // number of those rounds whose certificates omit this node's observation
-	// Far lists, in sorted order, the pairs for which this node is repeatedly an outlier. The health monitor sets it.
-	Far []price.Pair
 	// Disagreements is the number of this node's prices that were outliers since startup.
 	Disagreements uint64
 }
