@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -113,14 +114,14 @@ func newJournal(path, network string, log *slog.Logger) (*Journal, error) {
 
 // awaitFile runs the first transaction, retrying while the disk returns read errors.
 func (j *Journal) awaitFile(ctx context.Context) error {
-	nothing := func(context.Context, *sql.Tx) error { return nil }
-	err := j.callWithin(ctx, bulkLimit, "open", nothing)
+	nothing := func(*transaction) {}
+	err := j.call(ctx, bulkLimit, "open", nothing)
 	if errors.Is(err, errDisk) {
 		j.log.Warn("disk error while reading the journal, retrying", "for", diskFaultGrace, "err", err)
 	}
 	deadline := time.Now().Add(2 * diskFaultGrace) // long enough for recheckDisk to decide
 	for errors.Is(err, errDisk) && time.Now().Before(deadline) && global.Wait(ctx, readRetry) {
-		err = j.callWithin(ctx, bulkLimit, "open", nothing)
+		err = j.call(ctx, bulkLimit, "open", nothing)
 	}
 	return err
 }
@@ -185,29 +186,22 @@ func (j *Journal) Stalled() error {
 
 // txFunc is the body of a transaction. It may run more than once, and may run after its caller has given up,
 // so it must not use memory that the caller of an exported method could modify.
-type txFunc func(context.Context, *sql.Tx) error
+type txFunc func(*transaction)
 
 // queryJournal is like call, for a transaction that returns a value.
 func queryJournal[T any](
-	ctx context.Context, j *Journal, action string, query func(context.Context, *sql.Tx) (T, error),
+	ctx context.Context, j *Journal, limit disk.Limit, action string, query func(*transaction) T,
 ) (T, error) {
 	var result, nothing T
-	err := j.call(ctx, action, func(ctx context.Context, tx *sql.Tx) (err error) {
-		result, err = query(ctx, tx)
-		return err
-	})
+	err := j.call(ctx, limit, action, func(t *transaction) { result = query(t) })
 	if err != nil {
 		return nothing, err // the query may still be writing result
 	}
 	return result, nil
 }
 
-// call runs body in one transaction, waiting up to callLimit. Errors are prefixed with action.
-func (j *Journal) call(ctx context.Context, action string, body txFunc) error {
-	return j.callWithin(ctx, callLimit, action, body)
-}
-
-func (j *Journal) callWithin(ctx context.Context, limit disk.Limit, action string, body txFunc) error {
+// call runs body in one transaction, waiting up to limit. Errors are prefixed with action.
+func (j *Journal) call(ctx context.Context, limit disk.Limit, action string, body txFunc) error {
 	err := j.queue.Run(ctx, disk.Job{
 		Limit: limit,
 		Work:  func() error { return j.transactOrRepair(ctx, body) },
@@ -228,15 +222,16 @@ func (j *Journal) transact(ctx context.Context, body txFunc) error {
 	if err != nil {
 		return err
 	}
-	err = body(ctx, tx)
-	if err == nil {
-		err = j.commit(tx)
+	t := transaction{Journal: j, tx: tx}
+	body(&t)
+	if t.err == nil {
+		t.err = j.commit(tx)
 	}
-	if err != nil {
+	if t.err != nil {
 		_ = tx.Rollback()
 		j.dropCaches()
 	}
-	return j.diagnose(ctx, err)
+	return j.diagnose(ctx, t.err)
 }
 
 // hotStatements run in every round. SQLite takes longer to parse them than to run them, so they are prepared
@@ -260,28 +255,72 @@ func (j *Journal) prepareHotStatements(ctx context.Context) {
 	}
 }
 
-// exec is tx.ExecContext, but uses the prepared statement if there is one.
-func (j *Journal) exec(ctx context.Context, tx *sql.Tx, text string, arguments ...any) (sql.Result, error) {
-	if stmt := j.prepared[text]; stmt != nil {
-		return tx.StmtContext(ctx, stmt).ExecContext(ctx, arguments...)
-	}
-	return tx.ExecContext(ctx, text, arguments...)
+// transaction is an open transaction on the journal's file, with access to the journal's caches. Its statements take no
+// context, because they must not be canceled: see transact. Each statement and each row counts as progress of the disk.
+//
+// Its first failure stays in err. From then on it runs no statement, and its queries find nothing. That is harmless,
+// because it is then rolled back, the caches are dropped, and its caller gets only the error.
+type transaction struct {
+	*Journal
+	tx  *sql.Tx
+	err error
 }
 
-// query is tx.QueryContext, but uses the prepared statement if there is one.
-func (j *Journal) query(ctx context.Context, tx *sql.Tx, text string, arguments ...any) (*sql.Rows, error) {
-	if stmt := j.prepared[text]; stmt != nil {
-		return tx.StmtContext(ctx, stmt).QueryContext(ctx, arguments...)
+// fail ends the transaction with err, unless that is nil or the transaction has failed already.
+func (t *transaction) fail(err error) { t.err = cmp.Or(t.err, err) }
+
+// exec runs a statement. It returns the number of rows that it changed, and the number of the last row inserted.
+func (t *transaction) exec(text string, arguments ...any) (changed, number int64) {
+	if t.err != nil {
+		return 0, 0
 	}
-	return tx.QueryContext(ctx, text, arguments...)
+	ctx := context.Background()
+	var result sql.Result
+	if stmt := t.prepared[text]; stmt != nil {
+		result, t.err = t.tx.StmtContext(ctx, stmt).ExecContext(ctx, arguments...)
+	} else {
+		result, t.err = t.tx.ExecContext(ctx, text, arguments...)
+	}
+	if t.err != nil {
+		return 0, 0
+	}
+	t.queue.NoteProgress()
+	changed, _ = result.RowsAffected() // neither call can fail in SQLite
+	number, _ = result.LastInsertId()
+	return changed, number
 }
 
-// queryRow is tx.QueryRowContext, but uses the prepared statement if there is one.
-func (j *Journal) queryRow(ctx context.Context, tx *sql.Tx, text string, arguments ...any) *sql.Row {
-	if stmt := j.prepared[text]; stmt != nil {
-		return tx.StmtContext(ctx, stmt).QueryRowContext(ctx, arguments...)
+// each runs a query. For each row, it stores the columns in fields and calls visit.
+func (t *transaction) each(fields []any, visit func(), text string, arguments ...any) {
+	if t.err != nil {
+		return
 	}
-	return tx.QueryRowContext(ctx, text, arguments...)
+	ctx := context.Background()
+	var rows *sql.Rows
+	if stmt := t.prepared[text]; stmt != nil {
+		rows, t.err = t.tx.StmtContext(ctx, stmt).QueryContext(ctx, arguments...)
+	} else {
+		rows, t.err = t.tx.QueryContext(ctx, text, arguments...)
+	}
+	if t.err != nil {
+		return
+	}
+	defer func() { _ = rows.Close() }()
+	t.queue.NoteProgress()
+	for rows.Next() {
+		t.queue.NoteProgress()
+		if t.err = rows.Scan(fields...); t.err != nil {
+			return
+		}
+		visit()
+	}
+	t.fail(rows.Err())
+}
+
+// scan runs a query for at most one row, and stores its columns in fields.
+func (t *transaction) scan(fields []any, text string, arguments ...any) (found bool) {
+	t.each(fields, func() { found = true }, text, arguments...)
+	return found
 }
 
 // dropCaches clears the caches that mirror rows in the file, which may be stale after a rollback or a reopen.

@@ -3,8 +3,6 @@
 package store
 
 import (
-	"context"
-	"database/sql"
 	"errors"
 	"log/slog"
 	"os"
@@ -97,14 +95,14 @@ func TestJournalIsReplacedAfterAMinuteOfReadErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(strings.Builder)
 		j, path := journalWithPeers(t, log)
-		fails := func(context.Context, *sql.Tx) error { return errCorrupt } // how SQLite reports an unreadable page
+		fails := func(tx *transaction) { tx.fail(errCorrupt) } // how SQLite reports an unreadable page
 		query := func() error {
 			global.Wait(t.Context(), time.Second)
 			peers, err := j.Peers(t.Context())
 			if err != nil || string(peers) != "1" || log.Len() > 0 {
 				t.Fatalf("Peers = %s, %v with log %q; want 1 and no log", peers, err, log)
 			}
-			return j.call(t.Context(), "ask", fails)
+			return j.call(t.Context(), callLimit, "ask", fails)
 		}
 		j.readAll = func(string) error { return syscall.EIO }
 		for range 60 {
@@ -125,7 +123,7 @@ func TestJournalIsReplacedAfterAMinuteOfReadErrors(t *testing.T) {
 func failOnce(t *testing.T, j *Journal) {
 	t.Helper()
 	j.readAll = func(string) error { return syscall.EIO }
-	err := j.call(t.Context(), "ask", func(context.Context, *sql.Tx) error { return errCorrupt })
+	err := j.call(t.Context(), callLimit, "ask", func(tx *transaction) { tx.fail(errCorrupt) })
 	j.readAll = readAll
 	if !errors.Is(err, errDisk) {
 		t.Errorf("call on a failing disk = %v, want errDisk", err)
@@ -166,10 +164,7 @@ func TestMalformedJSONCountsAsCorruption(t *testing.T) {
 	log := new(strings.Builder)
 	j, _ := journalWithPeers(t, log)
 	run := func(statement string) error {
-		return j.call(t.Context(), "run", func(ctx context.Context, tx *sql.Tx) error {
-			_, err := tx.ExecContext(ctx, statement)
-			return err
-		})
+		return j.call(t.Context(), callLimit, "run", func(tx *transaction) { tx.exec(statement) })
 	}
 	err := errors.Join(run("UPDATE state SET value = '{'"), run("SELECT json_extract(value, '$.a') FROM state"))
 	if err != nil || !strings.Contains(log.String(), "journal is corrupt") {
@@ -182,9 +177,9 @@ func TestNegativeRoundCountsAsCorruption(t *testing.T) {
 	t.Parallel()
 	log := new(strings.Builder)
 	j, _ := journalWithPeers(t, log)
-	err := j.call(t.Context(), "read", func(ctx context.Context, tx *sql.Tx) error {
+	err := j.call(t.Context(), callLimit, "read", func(tx *transaction) {
 		var round consensus.Round
-		return tx.QueryRowContext(ctx, "SELECT json_extract(value, '$') - 2 FROM state").Scan(&round)
+		tx.scan([]any{&round}, "SELECT json_extract(value, '$') - 2 FROM state")
 	})
 	if !strings.Contains(log.String(), "journal is corrupt") {
 		t.Errorf("got %v with log %q, want a corruption warning", err, log)
@@ -196,11 +191,8 @@ func TestSchemaMismatchIsNotCorruption(t *testing.T) {
 	t.Parallel()
 	log := new(strings.Builder)
 	j, path := journalWithPeers(t, log)
-	drop := func(ctx context.Context, tx *sql.Tx) error {
-		_, err := tx.ExecContext(ctx, "ALTER TABLE certificates RENAME COLUMN root TO boot")
-		return err
-	}
-	if err := j.call(t.Context(), "change", drop); err != nil {
+	drop := func(tx *transaction) { tx.exec("ALTER TABLE certificates RENAME COLUMN root TO boot") }
+	if err := j.call(t.Context(), callLimit, "change", drop); err != nil {
 		t.Fatal(err)
 	}
 	_, err := j.Index(t.Context(), 0, 1)

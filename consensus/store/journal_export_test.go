@@ -41,8 +41,5 @@ func (j *Journal) FailNextCommit() {
 
 // Exec runs a statement on the journal's file, bypassing its caches.
 func (j *Journal) Exec(ctx context.Context, statement string) error {
-	return j.call(ctx, "change", func(ctx context.Context, tx *sql.Tx) error {
-		_, err := tx.ExecContext(ctx, statement)
-		return err
-	})
+	return j.call(ctx, callLimit, "change", func(t *transaction) { t.exec(statement) })
 }

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"math"
 	"slices"
@@ -51,21 +50,13 @@ func (j *Journal) listEntries(ctx context.Context, query string, from, until con
 	var all []Entry
 	after := record{round: from, number: math.MinInt64}
 	for {
-		p, err := queryJournal(ctx, j, "list certificates in", func(ctx context.Context, tx *sql.Tx) (p page, _ error) {
-			records, err := j.selectRecords(ctx, tx, query,
-				from, until, after.round, after.number, after.scopeNumber, listPage)
-			if err != nil {
-				return page{}, err
-			}
-			for _, r := range records {
-				s, err := j.loadScope(ctx, tx, r)
-				if err != nil {
-					return page{}, err
-				}
+		p, err := queryJournal(ctx, j, callLimit, "list certificates in", func(t *transaction) (p page) {
+			for _, r := range t.selectRecords(query, from, until, after.round, after.number, after.scopeNumber, listPage) {
+				s := t.loadScope(r)
 				p.entries = append(p.entries, Entry{Round: r.round, Root: r.root, Term: &s.Term, Pairs: s.Pairs})
 				p.last = r
 			}
-			return p, nil
+			return p
 		})
 		if err != nil {
 			return nil, err
@@ -80,9 +71,7 @@ func (j *Journal) listEntries(ctx context.Context, query string, from, until con
 
 // Reports returns the encoded wire.Report for each root, in order, stopping before they would exceed a
 // message of limit bytes. Unknown roots are skipped.
-func (j *Journal) Reports(
-	ctx context.Context, roots []signing.Digest, limit int,
-) (reports [][]byte, err error) {
+func (j *Journal) Reports(ctx context.Context, roots []signing.Digest, limit int) (reports [][]byte, err error) {
 	const frame = 6 // protobuf tag and length prefix
 	const byRoot = "number = (SELECT number FROM certificates WHERE root = ? LIMIT 1)"
 	type page struct {
@@ -91,13 +80,10 @@ func (j *Journal) Reports(
 	}
 	roots = slices.Clone(roots) // the transaction may outlive this call
 	for some := range slices.Chunk(roots, listPage) {
-		p, err := queryJournal(ctx, j, "read reports from", func(ctx context.Context, tx *sql.Tx) (page, error) {
+		p, err := queryJournal(ctx, j, callLimit, "read reports from", func(t *transaction) page {
 			p := page{room: limit}
 			for _, root := range some {
-				report, err := j.loadEncodedReport(ctx, tx, byRoot, root[:])
-				if err != nil {
-					return page{}, err
-				}
+				report := t.loadEncodedReport(byRoot, root[:])
 				p.room -= frame + len(report)
 				if p.room < 0 {
 					break
@@ -106,7 +92,7 @@ func (j *Journal) Reports(
 					p.reports = append(p.reports, report)
 				}
 			}
-			return p, nil
+			return p
 		})
 		if err != nil {
 			return nil, err

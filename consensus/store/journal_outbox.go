@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -85,19 +84,12 @@ func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error
 		}
 		rounds[o.Round][o.Pair] = newMark(o, now)
 	}
-	return j.call(ctx, "mark prices in", func(ctx context.Context, tx *sql.Tx) error {
+	return j.call(ctx, callLimit, "mark prices in", func(t *transaction) {
 		for round, roundMarks := range rounds {
-			records, err := j.selectRecords(ctx, tx, selectPendingSQL, round)
-			if err != nil {
-				return err
-			}
-			for _, r := range records {
-				if err := j.markCertificate(ctx, tx, r, roundMarks); err != nil {
-					return err
-				}
+			for _, r := range t.selectRecords(selectPendingSQL, round) {
+				t.markCertificate(r, roundMarks)
 			}
 		}
-		return nil
 	})
 }
 
@@ -133,23 +125,16 @@ const (
 )
 
 // markCertificate applies the marks of a round that belong to the certificate's pairs.
-func (j *Journal) markCertificate(ctx context.Context, tx *sql.Tx, r record, roundMarks marks) error {
-	s, err := j.loadScope(ctx, tx, r)
-	if err != nil {
-		return err
-	}
+func (t *transaction) markCertificate(r record, roundMarks marks) {
+	s := t.loadScope(r)
 	isMarked := func(pair price.Pair) bool {
 		_, marked := roundMarks[pair]
 		return marked
 	}
 	if !slices.ContainsFunc(s.Pairs, isMarked) {
-		return nil
+		return
 	}
-	waiting, err := j.loadPending(ctx, tx, r)
-	if err != nil {
-		return err
-	}
-	waiting = waiting.withMarks(s.Pairs, roundMarks)
+	waiting := t.loadPending(r).withMarks(s.Pairs, roundMarks)
 
 	added := marks{}
 	for _, pair := range s.Pairs {
@@ -163,14 +148,9 @@ func (j *Journal) markCertificate(ctx context.Context, tx *sql.Tx, r record, rou
 	if r.isUnmarked(s) {
 		update = firstMarksSQL
 	}
-	_, err = j.exec(ctx, tx, update,
+	t.exec(update,
 		len(waiting), waiting.countRejected(), waiting.firstDue(r.completed).UnixMilli(), jsonText(added), r.number)
-	if err != nil {
-		return err
-	}
-	j.queue.NoteProgress()
-	j.cachePending(r, waiting)
-	return nil
+	t.cachePending(r, waiting)
 }
 
 // isUnmarked reports whether none of the certificate's prices has an outcome yet.
@@ -180,31 +160,23 @@ func (r record) isUnmarked(s *scope) bool {
 
 // loadPending returns the pending prices of a record. It only reads the marks if the certificate is partly
 // marked and not cached, for example after a restart.
-func (j *Journal) loadPending(ctx context.Context, tx *sql.Tx, r record) (pendingList, error) {
+func (t *transaction) loadPending(r record) pendingList {
 	if r.waiting == 0 {
-		return nil, nil
+		return nil
 	}
-	s, err := j.loadScope(ctx, tx, r)
-	if err != nil {
-		return nil, err
-	}
+	s := t.loadScope(r)
 	// Checking this before the cache makes a stale entry harmless: markCertificate replaces the entry as soon
 	// as the certificate number has marks again.
 	if r.isUnmarked(s) {
-		return allPending(s.Pairs), nil
+		return allPending(s.Pairs)
 	}
-	if waiting, found := j.pending.get(r.number); found {
-		return waiting, nil
+	if waiting, found := t.pending.get(r.number); found {
+		return waiting
 	}
 	const withoutRows = "(SELECT json_group_object(key, json_remove(value, '$.Row')) FROM json_each(marks))"
-	marked, err := loadMarks(ctx, tx, r, withoutRows)
-	if err != nil {
-		return nil, err
-	}
-	j.queue.NoteProgress()
-	waiting := allPending(s.Pairs).withMarks(s.Pairs, marked)
-	j.cachePending(r, waiting)
-	return waiting, nil
+	waiting := allPending(s.Pairs).withMarks(s.Pairs, t.loadMarks(r, withoutRows))
+	t.cachePending(r, waiting)
+	return waiting
 }
 
 func (j *Journal) cachePending(r record, waiting pendingList) {
@@ -218,47 +190,37 @@ func (j *Journal) cachePending(r record, waiting pendingList) {
 }
 
 // loadMarkedRows returns, for the given pairs of a record, the stored rows that came from other certificates.
-func loadMarkedRows(
-	ctx context.Context, tx *sql.Tx, r record, pairs []price.Pair,
-) (map[price.Pair]*consensus.Row, error) {
-	marked, err := loadMarks(ctx, tx, r, "marks")
-	if err != nil {
-		return nil, err
-	}
+func (t *transaction) loadMarkedRows(r record, pairs []price.Pair) map[price.Pair]*consensus.Row {
+	marked := t.loadMarks(r, "marks")
 	rows := map[price.Pair]*consensus.Row{}
 	for _, pair := range pairs {
 		if row := marked[pair].Row; row != nil {
 			rows[pair] = row
 		}
 	}
-	return rows, nil
+	return rows
 }
 
 // loadMarks evaluates a SQL expression for a record and decodes the result as marks.
-func loadMarks(ctx context.Context, tx *sql.Tx, r record, expression string) (marked marks, err error) {
+func (t *transaction) loadMarks(r record, expression string) (marked marks) {
 	var text []byte
 	query := "SELECT " + expression + " FROM certificates WHERE number = ?"
-	err = tx.QueryRowContext(ctx, query, r.number).Scan(&text)
-	if errors.Is(err, sql.ErrNoRows) { // selectRecords just returned this record
-		return nil, fmt.Errorf("%w: certificate %d is missing", errCorrupt, r.number)
+	if !t.scan([]any{&text}, query, r.number) { // selectRecords just returned this record
+		t.fail(fmt.Errorf("%w: certificate %d is missing", errCorrupt, r.number))
 	}
-	if err != nil {
-		return nil, err
-	}
-	err = unmarshalStored(text, &marked)
-	return marked, err
+	t.fail(unmarshalStored(text, &marked))
+	return marked
 }
 
 // DueAgain clears all marks and the Newest row, which makes every price in the journal due again. The writer
 // calls it after the database was rolled back (rule 8.6).
 func (j *Journal) DueAgain(ctx context.Context) error {
-	return j.callWithin(ctx, bulkLimit, "requeue all prices in", func(ctx context.Context, tx *sql.Tx) error {
-		_, err := tx.ExecContext(ctx, `DELETE FROM state WHERE name = 'newest';
+	return j.call(ctx, bulkLimit, "requeue all prices in", func(t *transaction) {
+		t.exec(`DELETE FROM state WHERE name = 'newest';
 			UPDATE certificates SET refused = 0, due = completed, marks = '{}',
 				waiting = coalesce(
 					(SELECT json_array_length(term, '$.Pairs') FROM terms WHERE number = certificates.term),
 					0) -- the scope was lost to corruption`)
-		return err
 	})
 }
 
@@ -272,23 +234,18 @@ const backlogSQL = `SELECT
 
 // Backlog summarizes the pending prices. A certificate that is dated in the future, by the system clock, is
 // aged from the start of its round.
-func (j *Journal) Backlog(ctx context.Context) (b Backlog, err error) {
-	return queryJournal(ctx, j, "count pending prices in", func(ctx context.Context, tx *sql.Tx) (Backlog, error) {
-		var b Backlog
+func (j *Journal) Backlog(ctx context.Context) (Backlog, error) {
+	return queryJournal(ctx, j, callLimit, "count pending prices in", func(t *transaction) (b Backlog) {
 		var since int64
 		future := time.Now().Add(clockSlack)
-		err := j.queryRow(ctx, tx, backlogSQL, future.UnixMilli()).
-			Scan(&b.Waiting, &b.Refused, &since, &b.Stored)
-		if err != nil {
-			return Backlog{}, err
-		}
+		t.scan([]any{&b.Waiting, &b.Refused, &since, &b.Stored}, backlogSQL, future.UnixMilli())
 		if since > 0 {
 			b.Since = time.UnixMilli(since).UTC()
 		}
 		if b.Refused > 0 {
-			b.Reason, err = j.loadReason(ctx, tx)
+			b.Reason = t.loadReason()
 		}
-		return b, err
+		return b
 	})
 }
 
@@ -296,31 +253,25 @@ func (j *Journal) Backlog(ctx context.Context) (b Backlog, err error) {
 func (j *Journal) PendingSince(ctx context.Context) (time.Time, error) {
 	// "waiting > 0" selects the partial index.
 	const query = "SELECT min(round) FROM certificates WHERE waiting > 0 AND waiting > refused"
-	return queryJournal(ctx, j, "find pending prices in", func(ctx context.Context, tx *sql.Tx) (time.Time, error) {
+	return queryJournal(ctx, j, callLimit, "find pending prices in", func(t *transaction) time.Time {
 		var round sql.Null[consensus.Round]
-		if err := j.queryRow(ctx, tx, query).Scan(&round); err != nil || !round.Valid {
-			return time.Time{}, err
+		if t.scan([]any{&round}, query); !round.Valid {
+			return time.Time{}
 		}
-		return round.V.Start(), nil
+		return round.V.Start()
 	})
 }
 
 // loadReason returns the rejection reason of the oldest rejected price.
-func (j *Journal) loadReason(ctx context.Context, tx *sql.Tx) (string, error) {
-	records, err := j.selectRecords(ctx, tx, recordsWhere+"waiting > 0 AND refused > 0 ORDER BY round LIMIT 1")
-	if err != nil || len(records) == 0 {
-		return "", err
-	}
-	waiting, err := j.loadPending(ctx, tx, records[0])
-	if err != nil {
-		return "", err
-	}
-	for _, p := range waiting {
-		if p.rejection != nil {
-			return p.rejection.Reason, nil
+func (t *transaction) loadReason() string {
+	for _, r := range t.selectRecords(recordsWhere + "waiting > 0 AND refused > 0 ORDER BY round LIMIT 1") {
+		for _, p := range t.loadPending(r) {
+			if p.rejection != nil {
+				return p.rejection.Reason
+			}
 		}
 	}
-	return "", nil
+	return ""
 }
 
 func allPending(pairs []price.Pair) pendingList {

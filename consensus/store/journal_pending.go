@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"slices"
 	"time"
 
@@ -79,30 +78,23 @@ const selectNewestPendingSQL = recordsWhere + `waiting > 0 AND round = (
 
 // newestPendingRound returns the newest round in the range that has a pending price of any pair, or nil.
 func (j *Journal) newestPendingRound(ctx context.Context, selected pendingRange) (*pendingRound, error) {
-	return queryJournal(ctx, j, "read", func(ctx context.Context, tx *sql.Tx) (*pendingRound, error) {
-		records, err := j.selectRecords(ctx, tx, selectNewestPendingSQL, selected.oldest, selected.newest)
-		if err != nil || len(records) == 0 {
-			return nil, err
+	return queryJournal(ctx, j, callLimit, "read", func(t *transaction) *pendingRound {
+		records := t.selectRecords(selectNewestPendingSQL, selected.oldest, selected.newest)
+		if len(records) == 0 {
+			return nil
 		}
 		found := &pendingRound{round: records[0].round}
 		for _, r := range records {
-			if err := j.addPending(ctx, tx, found, r, &selected); err != nil {
-				return nil, err
-			}
+			t.addPending(found, r, &selected)
 		}
 		slices.SortFunc(found.prices, func(a, b certifiedPair) int { return cmp.Compare(a.pair, b.pair) })
-		return found, nil
+		return found
 	})
 }
 
 // addPending adds a record's selected pending prices to found. It loads the certificate only if there are any.
-func (j *Journal) addPending(
-	ctx context.Context, tx *sql.Tx, found *pendingRound, r record, selected *pendingRange,
-) error {
-	waiting, err := j.loadPending(ctx, tx, r)
-	if err != nil {
-		return err
-	}
+func (t *transaction) addPending(found *pendingRound, r record, selected *pendingRange) {
+	waiting := t.loadPending(r)
 	found.work += len(waiting)
 	var pairs []price.Pair
 	for _, p := range waiting {
@@ -111,16 +103,15 @@ func (j *Journal) addPending(
 		}
 	}
 	if len(pairs) == 0 {
-		return nil
+		return
 	}
-	loaded, err := j.loadCertificates(ctx, tx, []record{r}, time.Now(), pricesOnly)
-	if err != nil || len(loaded) == 0 {
-		return err
+	loaded := t.loadCertificates([]record{r}, time.Now(), pricesOnly)
+	if len(loaded) == 0 {
+		return
 	}
 	certificate := loaded[0].Certificate
 	found.work += len(certificate.Answers) * len(certificate.Attestations)
 	for _, pair := range pairs {
 		found.prices = append(found.prices, certifiedPair{pair: pair, certificate: certificate})
 	}
-	return nil
 }

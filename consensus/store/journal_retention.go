@@ -2,8 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"slices"
 	"time"
 
@@ -19,73 +17,54 @@ const (
 
 // Prune deletes the certificates from rounds earlier than before, except those with pending prices. It works
 // in small transactions, so other calls can run in between.
-func (j *Journal) Prune(ctx context.Context, before consensus.Round) (err error) {
-	var more bool
-	step := func(ctx context.Context, tx *sql.Tx) (err error) {
-		more, err = deleteOldest(ctx, tx, before)
-		if err != nil || more {
-			return err
+func (j *Journal) Prune(ctx context.Context, before consensus.Round) error {
+	step := func(t *transaction) (more bool) {
+		if t.deleteOldest(before) || t.deleteShelved(before) {
+			return true
 		}
-		more, err = deleteShelved(ctx, tx, before)
-		if err != nil || more {
-			return err
-		}
-		return j.deleteUnusedScopes(ctx, tx)
+		t.deleteUnusedScopes()
+		return false
 	}
 	for {
-		err = j.callWithin(ctx, bulkLimit, "prune", step)
-		if err != nil || !more {
+		if more, err := queryJournal(ctx, j, bulkLimit, "prune", step); !more {
 			return err
 		}
 	}
 }
 
 // deleteOldest is one step of Prune. It reports whether it stopped at its limit.
-func deleteOldest(ctx context.Context, tx *sql.Tx, before consensus.Round) (more bool, err error) {
+func (t *transaction) deleteOldest(before consensus.Round) (more bool) {
 	const oldest = "round < ? AND waiting = 0 ORDER BY round LIMIT ?"
 	// octet_length does not load the text.
 	const query = `SELECT coalesce(max(size), 1)
 		FROM (SELECT octet_length(marks) AS size FROM certificates WHERE ` + oldest + ")"
 	var largest int64
-	if err := tx.QueryRowContext(ctx, query, before, pruneCertificates).Scan(&largest); err != nil {
-		return false, err
-	}
+	t.scan([]any{&largest}, query, before, pruneCertificates)
 	limit := min(pruneCertificates, 1+pruneMarkBytes/max(1, largest))
-	deleted, err := deleteCertificates(ctx, tx, oldest, before, limit)
-	return deleted == limit, err
+	return t.deleteCertificates(oldest, before, limit) == limit
 }
 
 // deleteCertificates deletes the certificates that match condition, along with their reports, and returns how
 // many it deleted.
-func deleteCertificates(ctx context.Context, tx *sql.Tx, condition string, arguments ...any) (int64, error) {
+func (t *transaction) deleteCertificates(condition string, arguments ...any) int64 {
 	where := "WHERE number IN (SELECT number FROM certificates WHERE " + condition + ")"
-	if _, err := tx.ExecContext(ctx, "DELETE FROM reports "+where, arguments...); err != nil {
-		return 0, err
-	}
-	result, err := tx.ExecContext(ctx, "DELETE FROM certificates "+where, arguments...)
-	if err != nil {
-		return 0, err
-	}
-	return result.RowsAffected()
+	t.exec("DELETE FROM reports "+where, arguments...)
+	deleted, _ := t.exec("DELETE FROM certificates "+where, arguments...)
+	return deleted
 }
 
 // deleteUnusedScopes deletes the scopes that no certificate refers to. That requires a scan of all
 // certificates, so it only runs once the number of scopes has grown by a quarter.
-func (j *Journal) deleteUnusedScopes(ctx context.Context, tx *sql.Tx) error {
+func (t *transaction) deleteUnusedScopes() {
 	const countScopes = "SELECT count(*) FROM terms"
 	var count int
-	if err := tx.QueryRowContext(ctx, countScopes).Scan(&count); err != nil {
-		return err
+	t.scan([]any{&count}, countScopes)
+	if count <= max(spareScopes, t.usedScopes+t.usedScopes/4) {
+		return
 	}
-	if count <= max(spareScopes, j.usedScopes+j.usedScopes/4) {
-		return nil
-	}
-	j.dropScopes() // SQLite reuses the numbers of deleted rows
-	_, err := tx.ExecContext(ctx, "DELETE FROM terms WHERE number NOT IN (SELECT term FROM certificates)")
-	if err != nil {
-		return err
-	}
-	return tx.QueryRowContext(ctx, countScopes).Scan(&j.usedScopes)
+	t.dropScopes() // SQLite reuses the numbers of deleted rows
+	t.exec("DELETE FROM terms WHERE number NOT IN (SELECT term FROM certificates)")
+	t.scan([]any{&t.usedScopes}, countScopes)
 }
 
 // The shelf holds certificates that don't meet their quorum under the current roster. They are kept rather
@@ -100,18 +79,12 @@ func (j *Journal) Shelve(ctx context.Context, now consensus.Round, roots []signi
 	const copyToShelf = `INSERT OR REPLACE INTO shelf (root, since, completed, report)
 		SELECT root, ?, completed, report FROM certificates JOIN reports USING (number) WHERE root = ?`
 	roots = slices.Clone(roots) // the transaction may outlive this call
-	return j.call(ctx, "shelve certificates in", func(ctx context.Context, tx *sql.Tx) error {
+	return j.call(ctx, callLimit, "shelve certificates in", func(t *transaction) {
 		for _, root := range roots {
-			if _, err := tx.ExecContext(ctx, copyToShelf, now, root[:]); err != nil {
-				return err
-			}
-			if _, err := deleteCertificates(ctx, tx, "root = ?", root[:]); err != nil {
-				return err
-			}
-			j.queue.NoteProgress()
+			t.exec(copyToShelf, now, root[:])
+			t.deleteCertificates("root = ?", root[:])
 		}
-		j.pending.removeAll() // SQLite reuses the numbers of deleted rows
-		return nil
+		t.pending.removeAll() // SQLite reuses the numbers of deleted rows
 	})
 }
 
@@ -123,45 +96,28 @@ type ShelfPage struct {
 
 // Shelved returns a page of shelved certificates. Pass 0 for the first page.
 func (j *Journal) Shelved(ctx context.Context, from int64) (ShelfPage, error) {
-	return queryJournal(ctx, j, "read shelf from", func(ctx context.Context, tx *sql.Tx) (ShelfPage, error) {
-		return j.selectShelved(ctx, tx, from)
+	const query = "SELECT number, completed, report FROM shelf WHERE number >= ? ORDER BY number LIMIT ?"
+	return queryJournal(ctx, j, callLimit, "read shelf from", func(t *transaction) (page ShelfPage) {
+		var number, completed int64
+		var compressed []byte
+		t.each([]any{&number, &completed, &compressed}, func() {
+			page.Next = number + 1
+			report, err := t.decoder.DecodeAll(compressed, nil) // verifies a checksum
+			if err != nil {
+				return
+			}
+			if c, err := consensus.ReadCertificate(t.domain, report); err == nil {
+				c.Completed = time.UnixMilli(completed).UTC()
+				page.Certificates = append(page.Certificates, c)
+			}
+		}, query, from, shelfPage)
+		return page
 	})
 }
 
-func (j *Journal) selectShelved(ctx context.Context, tx *sql.Tx, from int64) (page ShelfPage, err error) {
-	const query = "SELECT number, completed, report FROM shelf WHERE number >= ? ORDER BY number LIMIT ?"
-	rows, err := tx.QueryContext(ctx, query, from, shelfPage)
-	if err != nil {
-		return ShelfPage{}, err
-	}
-	defer func() { err = errors.Join(err, rows.Close()) }()
-	for rows.Next() {
-		j.queue.NoteProgress()
-		var number, completed int64
-		var compressed []byte
-		if err := rows.Scan(&number, &completed, &compressed); err != nil {
-			return ShelfPage{}, err
-		}
-		page.Next = number + 1
-		report, err := j.decoder.DecodeAll(compressed, nil) // verifies a checksum
-		if err != nil {
-			continue
-		}
-		if c, err := consensus.ReadCertificate(j.domain, report); err == nil {
-			c.Completed = time.UnixMilli(completed).UTC()
-			page.Certificates = append(page.Certificates, c)
-		}
-	}
-	return page, rows.Err()
-}
-
 // deleteShelved is one step of Prune. It reports whether it stopped at its limit.
-func deleteShelved(ctx context.Context, tx *sql.Tx, before consensus.Round) (more bool, err error) {
+func (t *transaction) deleteShelved(before consensus.Round) (more bool) {
 	const statement = "DELETE FROM shelf WHERE number IN (SELECT number FROM shelf WHERE since < ? LIMIT ?)"
-	result, err := tx.ExecContext(ctx, statement, before, pruneCertificates)
-	if err != nil {
-		return false, err
-	}
-	deleted, err := result.RowsAffected()
-	return deleted == pruneCertificates, err
+	deleted, _ := t.exec(statement, before, pruneCertificates)
+	return deleted == pruneCertificates
 }

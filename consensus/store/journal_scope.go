@@ -1,9 +1,6 @@
 package store
 
 import (
-	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -36,19 +33,17 @@ const (
 )
 
 // insertScope returns the number of a scope, inserting the scope if it is new.
-func (j *Journal) insertScope(ctx context.Context, tx *sql.Tx, s scope) (int64, error) {
+func (t *transaction) insertScope(s scope) int64 {
 	key := s.key()
-	if number, found := j.scopeNumbers.get(key); found {
-		return number, nil
+	if number, found := t.scopeNumbers.get(key); found {
+		return number
 	}
 	const statement = `INSERT INTO terms (term) VALUES (?)
 		ON CONFLICT DO UPDATE SET term = term RETURNING number`
 	var number int64
-	if err := tx.QueryRowContext(ctx, statement, jsonText(s)).Scan(&number); err != nil {
-		return 0, err
-	}
-	j.scopeNumbers.put(key, number, len(key))
-	return number, nil
+	t.scan([]any{&number}, statement, jsonText(s))
+	t.scopeNumbers.put(key, number, len(key))
+	return number
 }
 
 // key returns a unique cache key for the scope. It is much cheaper to compute than the JSON.
@@ -73,27 +68,23 @@ func (j *Journal) dropScopes() {
 	j.scopeNumbers.removeAll()
 }
 
-// loadScope returns the scope of a record. The result is shared and must not be modified.
-func (j *Journal) loadScope(ctx context.Context, tx *sql.Tx, r record) (*scope, error) {
-	if s, found := j.scopes.get(r.scopeNumber); found {
-		return s, nil
+// loadScope returns the scope of a record, which is empty after a failure. The result is shared and must not be modified.
+func (t *transaction) loadScope(r record) *scope {
+	if s, found := t.scopes.get(r.scopeNumber); found {
+		return s
 	}
 	var text string
-	err := tx.QueryRowContext(ctx, "SELECT term FROM terms WHERE number = ?", r.scopeNumber).Scan(&text)
-	if errors.Is(err, sql.ErrNoRows) { // selectRecords just joined on this row
-		return nil, fmt.Errorf("%w: term %d is missing", errCorrupt, r.scopeNumber)
+	if !t.scan([]any{&text}, "SELECT term FROM terms WHERE number = ?", r.scopeNumber) { // selectRecords just joined on it
+		t.fail(fmt.Errorf("%w: term %d is missing", errCorrupt, r.scopeNumber))
 	}
+	s, err := t.parseScope(text)
 	if err != nil {
-		return nil, err
-	}
-	j.queue.NoteProgress()
-	s, err := j.parseScope(text)
-	if err != nil {
-		return nil, err
+		t.fail(err)
+		return &scope{}
 	}
 	const stringHeader = 16
-	j.scopes.put(r.scopeNumber, s, len(text)+stringHeader*len(s.Pairs))
-	return s, nil
+	t.scopes.put(r.scopeNumber, s, len(text)+stringHeader*len(s.Pairs))
+	return s
 }
 
 // parseScope is a faster unmarshalScope. It parses each roster only once and doesn't allocate per pair.

@@ -2,9 +2,7 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
-	"errors"
 	"slices"
 	"time"
 
@@ -87,29 +85,16 @@ const (
 
 // loadState returns the value saved under name, or the zero value if there is none.
 func loadState[T any](ctx context.Context, j *Journal, limit disk.Limit, name string) (T, error) {
-	var value, nothing T
-	err := j.callWithin(ctx, limit, "read "+name+" from", func(ctx context.Context, tx *sql.Tx) error {
-		value = nothing // an earlier attempt may have partly decoded a corrupt value
+	return queryJournal(ctx, j, limit, "read "+name+" from", func(t *transaction) (value T) {
 		var text []byte
-		err := j.queryRow(ctx, tx, loadStateSQL, name).Scan(&text)
-		if errors.Is(err, sql.ErrNoRows) {
-			return nil
+		if t.scan([]any{&text}, loadStateSQL, name) {
+			t.fail(unmarshalStored(text, &value))
 		}
-		if err != nil {
-			return err
-		}
-		return unmarshalStored(text, &value)
+		return value
 	})
-	if err != nil {
-		return nothing, err // the transaction may still be writing value
-	}
-	return value, nil
 }
 
 func (j *Journal) saveState(ctx context.Context, limit disk.Limit, name string, value any) error {
 	text := jsonText(value)
-	return j.callWithin(ctx, limit, "write "+name+" to", func(ctx context.Context, tx *sql.Tx) error {
-		_, err := j.exec(ctx, tx, saveStateSQL, name, text)
-		return err
-	})
+	return j.call(ctx, limit, "write "+name+" to", func(t *transaction) { t.exec(saveStateSQL, name, text) })
 }
