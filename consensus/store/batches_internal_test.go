@@ -17,12 +17,13 @@ import (
 // OpenWithTimeout is Open with a custom statement timeout.
 func OpenWithTimeout(t *testing.T, databaseURL string, timeout time.Duration) Prices {
 	t.Helper()
-	db, err := openDatabase(t.Context(), databaseURL, openSQLite)
+	db, err := Open(t.Context(), databaseURL)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close() })
-	return newPrices(db, timeout)
+	opened, _ := db.(*prices)
+	return newPrices(opened.database, timeout)
 }
 
 // SetInsertSize sets the batch size of the next INSERT, as a timeout would.

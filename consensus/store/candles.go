@@ -91,9 +91,7 @@ func (s *Series) Candles(ctx context.Context, q CandleQuery) (CandlePage, error)
 	if !isEvery(q.Every) {
 		return CandlePage{}, fmt.Errorf("invalid candle length %s: %w", q.Every, errEvery)
 	}
-	if q.Limit < 1 || q.Limit > MaxRows {
-		q.Limit = MaxRows
-	}
+	q.Limit = pageSize(q.Limit)
 	q.Since, q.Until = boundRange(q.Since, q.Until)
 	q.Until = earlier(q.Until, s.horizon())
 	scan := &scan{
@@ -305,9 +303,7 @@ type block struct {
 func blockLength(every time.Duration) time.Duration {
 	length := time.Hour
 	for rest := every; rest > 0; {
-		next := length % rest
-		length = rest
-		rest = next
+		length, rest = rest, length%rest
 	}
 	return length
 }
@@ -434,9 +430,9 @@ type blockCache struct {
 	minRounds int // see minCachedRounds
 }
 
-func newBlockCache() *blockCache {
+func newBlockCache() blockCache {
 	spans, _ := lru.New[cacheKey, cachedSpan](maxSpans) // fails only for a size below 1
-	return &blockCache{spans: spans, minRounds: minCachedRounds}
+	return blockCache{spans: spans, minRounds: minCachedRounds}
 }
 
 // keep caches a span if it would be expensive to read again.
@@ -482,10 +478,7 @@ func (s *Series) freshSpan(ctx context.Context, key cacheKey) (cachedSpan, error
 // databaseTime reads the clock that sets created_time. It returns the zero time if it can't parse the result.
 func (s *Series) databaseTime(ctx context.Context) (now time.Time, err error) {
 	text := "SELECT " + s.db.timeAsText("CURRENT_TIMESTAMP")
-	err = s.db.run(ctx, statement{text: text}, func(values [][]byte) error {
-		now, _ = input.Time(string(values[0]))
-		return nil
-	})
+	err = s.db.run(ctx, statement{text: text}, func(values [][]byte) { now, _ = input.Time(string(values[0])) })
 	return now, err
 }
 
@@ -495,13 +488,12 @@ func (s *Series) oldestRoundStoredSince(ctx context.Context, stored time.Time) (
 	text := fmt.Sprintf(`SELECT %[2]s FROM (
 			SELECT round_time FROM prices WHERE created_time >= $1 ORDER BY created_time LIMIT %[1]d
 		) AS recent HAVING count(*) < %[1]d`, maxNewRows, s.db.timeAsText("min(round_time)"))
-	err = s.db.run(ctx, statement{text: text, arguments: []any{timeText(stored)}}, func(values [][]byte) error {
+	err = s.db.run(ctx, statement{text: text, arguments: []any{timeText(stored)}}, func(values [][]byte) {
 		if values[0] == nil {
 			oldest = endOfTime
 		} else {
 			oldest, _ = input.Time(string(values[0]))
 		}
-		return nil
 	})
 	return oldest, err
 }

@@ -82,9 +82,7 @@ func (f *Follower) listRecent(ctx context.Context) ([]consensus.Row, error) {
 func lastCreated(rows []consensus.Row, floor time.Time) time.Time {
 	last := floor
 	for _, row := range rows {
-		if row.CreatedTime.After(last) {
-			last = row.CreatedTime.Time
-		}
+		last = later(last, row.CreatedTime.Time)
 	}
 	return last
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -25,9 +24,7 @@ import (
 func (j *Journal) ListWithPending(
 	ctx context.Context, stored Lister, q Query, hasQuorum func(*consensus.Row) bool,
 ) (Page, error) {
-	if q.Limit < 1 || q.Limit > MaxRows {
-		q.Limit = MaxRows
-	}
+	q.Limit = pageSize(q.Limit)
 	// Read the journal first. A price that is stored between the two reads is then in both, rather than in neither.
 	pending, err := j.listPending(ctx, q, hasQuorum)
 	if err != nil {
@@ -88,7 +85,7 @@ func (q *Query) pendingRange() (pendingRange, error) {
 	}
 	below, err := q.Below.sortKey()
 	if err != nil {
-		return pendingRange{}, fmt.Errorf("read cursor: %w: %w", global.ErrMalformed, err)
+		return pendingRange{}, err
 	}
 	r.below = &below
 	// The cursor's time may be unreadable, in which case it can only be compared.

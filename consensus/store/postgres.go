@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
@@ -21,6 +20,8 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/columns"
 	"github.com/gossip-price/gossip-price/migrations/grants"
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
+
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 const (
@@ -190,10 +191,10 @@ func (p *postgres) addPartitions(ctx context.Context, rows []consensus.Row) erro
 		err := p.send(attempt, statement{text: fmt.Sprintf(addPartitionsSQL, list)}, nil)
 		timedOut := attempt.Err() != nil || p.classify(err) == serverTimeout
 		cancel()
-		switch state := sqlState(err); {
+		switch state := sqldb.State(err); {
 		case err == nil:
 			p.partitioned.Store(key)
-		case state == "55P03": // lock_not_available
+		case state == sqldb.LockNotAvailable:
 			return fmt.Errorf("add a partition: %w; another session, such as pg_dump, is using the table; try again later", err)
 		case timedOut && ctx.Err() == nil:
 			continue
@@ -223,7 +224,7 @@ func joinLines(values []string) string { return strings.Join(values, "\n") }
 // abandoned INSERT would block the retry.
 func (p *postgres) query(ctx context.Context, st statement, visit visitor) error {
 	err := p.send(ctx, st, visit)
-	switch sqlState(err) {
+	switch sqldb.State(err) {
 	case "42P01", "42703": // undefined table, undefined column
 		return fmt.Errorf("%w: %w; run: gossip-price migrate", global.ErrSchema, err)
 	case "28P01": // invalid password
@@ -256,7 +257,7 @@ func (p *postgres) send(ctx context.Context, st statement, visit visitor) error 
 	var jit string // stays empty if the call fails
 	batch.Queue("SELECT set_config('jit', 'off', true)").QueryRow(func(row pgx.Row) error { return row.Scan(&jit) })
 	err := p.sendAfter(ctx, &batch, st, visit)
-	if jit == "" && sqlState(err) == "42501" { // insufficient privilege, before the statement ran
+	if jit == "" && sqldb.State(err) == "42501" { // insufficient privilege, before the statement ran
 		err = p.sendAfter(ctx, new(pgx.Batch), st, visit)
 		p.keepsJIT.Store(err == nil) // a denied connection has the same code
 	}
@@ -266,29 +267,19 @@ func (p *postgres) send(ctx context.Context, st statement, visit visitor) error 
 // sendAfter runs a batch and then a statement, in one transaction and one round trip.
 func (p *postgres) sendAfter(ctx context.Context, batch *pgx.Batch, st statement, visit visitor) error {
 	if p.searchPath != "" {
-		batch.Queue(setSearchPath, p.searchPath)
+		batch.Queue(sqldb.SetSearchPath, p.searchPath)
 	}
 	batch.Queue(st.text, st.arguments...).Query(func(rows pgx.Rows) error {
-		return visitPostgresRows(rows, visit)
+		for rows.Next() {
+			visit(rows.RawValues())
+		}
+		return rows.Err()
 	})
 	return p.pool.SendBatch(ctx, batch).Close()
 }
 
-// setSearchPath is scoped to the transaction, so the setting doesn't leak to other clients of a pooler.
-const setSearchPath = "SELECT set_config('search_path', $1, true)"
-
-func visitPostgresRows(rows pgx.Rows, visit visitor) error {
-	defer rows.Close()
-	for rows.Next() {
-		if err := visit(rows.RawValues()); err != nil {
-			return err
-		}
-	}
-	return rows.Err()
-}
-
 func (p *postgres) classify(err error) errorKind {
-	state := sqlState(err)
+	state := sqldb.State(err)
 	switch state {
 	case "40001": // only where the default isolation is stricter than "read committed"
 		return writersConflict
@@ -302,16 +293,6 @@ func (p *postgres) classify(err error) errorKind {
 	return otherError
 }
 
-// sqlState returns the SQLSTATE of a server error (PostgreSQL manual, appendix A), or "00000" for any other
-// error.
-func sqlState(err error) string {
-	pgErr, ok := errors.AsType[*pgconn.PgError](err)
-	if ok && len(pgErr.Code) == 5 {
-		return pgErr.Code
-	}
-	return "00000"
-}
-
 func (p *postgres) Rights(ctx context.Context) (excess, missing []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -323,7 +304,7 @@ func (p *postgres) Rights(ctx context.Context) (excess, missing []string, err er
 	}
 	defer func() { _ = tx.Rollback() }() // the transaction only reads
 	if p.searchPath != "" {
-		if _, err := tx.ExecContext(ctx, setSearchPath, p.searchPath); err != nil {
+		if _, err := tx.ExecContext(ctx, sqldb.SetSearchPath, p.searchPath); err != nil {
 			return nil, nil, fmt.Errorf("set search_path: %w", err)
 		}
 	}

@@ -39,13 +39,12 @@ func (p *postgres) adviseOnDenial(ctx context.Context, err error) string {
 		return migrate
 	}
 	var grant string // stays empty if the query fails
-	_ = p.send(ctx, statement{text: missingGrantSQL, arguments: []any{denial.Message}}, func(values [][]byte) error {
+	_ = p.send(ctx, statement{text: missingGrantSQL, arguments: []any{denial.Message}}, func(values [][]byte) {
 		grant = "as the database owner, run this for each node's role"
 		if string(values[1]) == "TABLE" {
 			grant += ", without the privileges that aren't needed"
 		}
 		grant += ": " + string(values[0])
-		return nil
 	})
 	outermost := denial.Where[strings.LastIndexByte(denial.Where, '\n')+1:] // of the call stack
 	switch {

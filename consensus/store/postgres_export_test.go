@@ -21,9 +21,8 @@ func (e explainer) query(ctx context.Context, st statement, visit visitor) error
 	if _, isPostgres := e.database.(*postgres); isPostgres {
 		explain.text = "EXPLAIN (ANALYZE, BUFFERS, TIMING OFF) " + st.text
 	}
-	err := e.database.query(ctx, explain, func(values [][]byte) error {
+	err := e.database.query(ctx, explain, func(values [][]byte) {
 		e.visit(string(values[len(values)-1]))
-		return nil
 	})
 	if err != nil {
 		return err

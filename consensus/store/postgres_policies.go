@@ -28,13 +28,13 @@ func (p *prices) Restriction(ctx context.Context) (description string, err error
 	if _, isPostgres := p.database.(*postgres); !isPostgres {
 		return "", nil
 	}
-	err = p.run(ctx, statement{text: restrictedSQL}, func(values [][]byte) error {
-		description = fmt.Sprintf("row-level security may hide prices from database user %s; to show them all, have "+
-			"the table's owner add a policy and drop any restrictive one: "+
-			"CREATE POLICY %[2]s ON prices FOR SELECT TO %[1]s USING (true)", values[0], values[1])
-		return nil
-	})
-	return description, err
+	row, err := p.queryRow(ctx, restrictedSQL)
+	if row == nil {
+		return "", err
+	}
+	return fmt.Sprintf("row-level security may hide prices from database user %s; to show them all, have "+
+		"the table's owner add a policy and drop any restrictive one: "+
+		"CREATE POLICY %[2]s ON prices FOR SELECT TO %[1]s USING (true)", row[0], row[1]), err
 }
 
 // explainEmpty is called when a query found nothing. It returns an error if a policy may be hiding every row of the
@@ -44,13 +44,8 @@ func (p *prices) explainEmpty(ctx context.Context, q Query) error {
 	if restriction == "" {
 		return err
 	}
-	visible := false
 	const anyRow = "SELECT 1 FROM prices WHERE $1 IN ('', network) AND $2 IN ('', pair) LIMIT 1"
-	err = p.run(ctx, statement{text: anyRow, arguments: []any{q.Network, string(q.Pair)}}, func([][]byte) error {
-		visible = true
-		return nil
-	})
-	if err != nil || visible {
+	if visible, err := p.queryRow(ctx, anyRow, q.Network, string(q.Pair)); err != nil || visible != nil {
 		return err
 	}
 	return fmt.Errorf("no matching rows are visible: %s", restriction)
@@ -59,9 +54,9 @@ func (p *prices) explainEmpty(ctx context.Context, q Query) error {
 // read is like run, for a statement that selects rows that match q.
 func (p *prices) read(ctx context.Context, q Query, st statement, visit visitor) error {
 	empty := true
-	err := p.run(ctx, st, func(values [][]byte) error {
+	err := p.run(ctx, st, func(values [][]byte) {
 		empty = false
-		return visit(values)
+		visit(values)
 	})
 	if err == nil && empty {
 		return p.explainEmpty(ctx, q)

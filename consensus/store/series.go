@@ -23,7 +23,7 @@ type Series struct {
 	now     func() time.Time
 	lister  Lister
 	db      *prices // nil unless lister came from Open or OpenReader
-	cache   *blockCache
+	cache   blockCache
 	budget  time.Duration // see readBudget
 }
 
@@ -204,12 +204,11 @@ func (s *Series) selectRounds(
 	text := fmt.Sprintf("SELECT %s FROM prices WHERE %s ORDER BY %s LIMIT %d",
 		selectList(s.db, selected), strings.Join(where.texts, " AND "), order, q.Limit)
 	entries := 0
-	err = s.db.read(ctx, q, statement{text: text, arguments: where.arguments}, func(values [][]byte) error {
+	err = s.db.read(ctx, q, statement{text: text, arguments: where.arguments}, func(values [][]byte) {
 		entries++
 		if row, err := selected.Decode(values); err == nil {
 			rows = append(rows, pricedRoundOf(row))
 		}
-		return nil
 	})
 	return rows, entries == q.Limit, err
 }
@@ -260,9 +259,8 @@ func (s *Series) distinct(ctx context.Context, column, network string) ([]string
 		column, where, maxNames)
 	var names []string
 	st := statement{text: text, arguments: arguments}
-	err := s.db.read(ctx, Query{Network: network}, st, func(values [][]byte) error {
+	err := s.db.read(ctx, Query{Network: network}, st, func(values [][]byte) {
 		names = append(names, string(values[0]))
-		return nil
 	})
 	return names, err
 }
@@ -417,7 +415,7 @@ func (s *Series) lookupStatement(pairs []price.Pair, lookups []lookup, skipped i
 func (s *Series) fillPoints(
 	ctx context.Context, found [][]Point, pairs []price.Pair, st statement,
 ) (unreadable price.Pair, err error) {
-	err = s.db.run(ctx, st, func(values [][]byte) error {
+	err = s.db.run(ctx, st, func(values [][]byte) {
 		pair := price.Pair(values[0])
 		points := found[slices.Index(pairs, pair)]
 		for i, value := range values[1:] {
@@ -429,7 +427,6 @@ func (s *Series) fillPoints(
 				unreadable = pair
 			}
 		}
-		return nil
 	})
 	return unreadable, err
 }

@@ -18,6 +18,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/migrations/columns"
+
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 const (
@@ -139,7 +141,10 @@ func (s *sqliteFile) query(ctx context.Context, st statement, visit visitor) err
 	if err != nil {
 		return explainCorruption(err)
 	}
-	return rows.each(visit)
+	for _, values := range rows {
+		visit(values)
+	}
+	return nil
 }
 
 // checkpoint moves all rows from the WAL into the main file, because people often copy that file alone.
@@ -212,7 +217,10 @@ func (r *sqliteReader) query(ctx context.Context, st statement, visit visitor) e
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.path, explainCorruption(err))
 	}
-	return rows.each(visit)
+	for _, values := range rows {
+		visit(values)
+	}
+	return nil
 }
 
 func (r *sqliteReader) Close() error { return nil }
@@ -277,36 +285,9 @@ func (sqliteDialect) Rights(context.Context) (excess, missing []string, err erro
 // they can't run inside a disk job, which may outlive the caller.
 type result [][][]byte
 
-func (r result) each(visit visitor) error {
-	for _, values := range r {
-		if err := visit(values); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // querySQLite runs a statement. It blocks indefinitely if the disk hangs.
-func querySQLite(ctx context.Context, db *sql.DB, st statement) (all result, err error) {
-	rows, err := db.QueryContext(ctx, strings.ReplaceAll(st.text, "$", "?"), st.arguments...)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, rows.Close()) }()
-	names, err := rows.Columns()
-	if err != nil {
-		return nil, err
-	}
-	targets := make([]any, len(names))
-	for rows.Next() {
-		values := make([][]byte, len(names))
-		for i := range values {
-			targets[i] = &values[i]
-		}
-		if err := rows.Scan(targets...); err != nil {
-			return nil, err
-		}
-		all = append(all, values)
-	}
-	return all, rows.Err()
+func querySQLite(ctx context.Context, db *sql.DB, st statement) (rows result, err error) {
+	keep := func(_ []string, values [][]byte) { rows = append(rows, values) }
+	err = sqldb.Each(ctx, db, keep, strings.ReplaceAll(st.text, "$", "?"), st.arguments...)
+	return rows, err
 }

@@ -4,17 +4,16 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/global"
+
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 const (
@@ -23,7 +22,6 @@ const (
 	// dropAttempts limits the attempts to lock the table. Nodes queue behind each one, so it waits only briefly.
 	dropAttempts     = 5
 	progressInterval = 5 * time.Second
-	lockNotAvailable = "55P03"
 )
 
 // deletion carries out a plan. A transaction commits only after its rows are safely in the export.
@@ -54,12 +52,12 @@ func (d *deletion) run(ctx context.Context) error {
 			return rows, reason
 		})
 		if reason != nil && ctx.Err() == nil { // not after a failed COMMIT, which may have dropped the partition
-			fmt.Fprintf(d.progress, "cannot drop %s, deleting in batches instead: %v %s\n", name, reason, pgError(reason).Detail)
+			fmt.Fprintf(d.progress, "cannot drop %s, deleting in batches instead: %v %s\n", name, reason, detail(reason))
 			d.exported, err = before, d.export.truncate(before)
 		}
 		if err != nil {
 			return fmt.Errorf("drop partition %s: %w", name, err)
-		} else if code := pgError(reason).Code; code == lockNotAvailable || code == "57014" { // statement_timeout
+		} else if code := sqldb.State(reason); code == sqldb.LockNotAvailable || code == "57014" { // statement_timeout
 			break // trying the other partitions would only delay the nodes again
 		}
 		global.Wait(ctx, min(time.Since(began), 2*time.Second)) // lets the nodes catch up
@@ -68,10 +66,10 @@ func (d *deletion) run(ctx context.Context) error {
 	for from := "-infinity"; d.plan.Rows > 0 && from != d.plan.cutoff; {
 		began := time.Now()
 		err := d.step(ctx, func(tx *sql.Tx) (rows int, err error) {
-			from, rows, err = d.deleteBatch(ctx, tx, d.plan.Network, from)
+			from, rows, err = d.deleteBatch(ctx, tx, from)
 			return rows, err
 		})
-		if code := pgError(err).Code; code == "23503" || code == "23001" { // foreign_key_violation, restrict_violation
+		if code := sqldb.State(err); code == "23503" || code == "23001" { // foreign_key_violation, restrict_violation
 			return fmt.Errorf("delete rows: %w; delete the referencing rows first, or pass an earlier --older-than", err)
 		} else if err != nil {
 			return fmt.Errorf("delete rows: %w", err)
@@ -98,18 +96,18 @@ func (d *deletion) step(ctx context.Context, remove func(*sql.Tx) (int, error)) 
 	return nil
 }
 
-// deleteBatch deletes a network's rounds starting at from, and returns where the next batch starts.
-func (d *deletion) deleteBatch(ctx context.Context, tx *sql.Tx, network, from string) (next string, rows int, err error) {
+// deleteBatch deletes the network's rounds starting at from, and returns where the next batch starts.
+func (d *deletion) deleteBatch(ctx context.Context, tx *sql.Tx, from string) (next string, rows int, err error) {
 	const batch = `DELETE FROM prices WHERE network = $1 AND round_time >= $2 AND round_time < $3
 		AND round_time <= coalesce((SELECT round_time FROM prices WHERE network = $1 AND round_time >= $2
 			AND round_time < $3 ORDER BY round_time LIMIT 1 OFFSET $4), $3)
 		RETURNING *`
-	if rows, err = d.exportRows(ctx, tx, batch, network, from, d.plan.cutoff, batchRows); err != nil {
+	if rows, err = d.exportRows(ctx, tx, batch, d.plan.Network, from, d.plan.cutoff, batchRows); err != nil {
 		return "", 0, err
 	}
 	const remaining = `SELECT coalesce(min(round_time), $3) FROM prices
 		WHERE network = $1 AND round_time >= $2 AND round_time < $3`
-	err = tx.QueryRowContext(ctx, remaining, network, from, d.plan.cutoff).Scan((*textValue)(&next))
+	err = tx.QueryRowContext(ctx, remaining, d.plan.Network, from, d.plan.cutoff).Scan((*textValue)(&next))
 	if err == nil && rows == 0 && next == from {
 		err = errors.New("the database deleted nothing; check the table's triggers and rules")
 	}
@@ -152,7 +150,7 @@ func (d *deletion) dropPartition(ctx context.Context, tx *sql.Tx, name string) (
 			return 0, cmp.Or(err, errors.New("another session is waiting to write to it"))
 		}
 		_, err = tx.ExecContext(ctx, drop)
-		if pgError(err).Code != lockNotAvailable {
+		if sqldb.State(err) != sqldb.LockNotAvailable {
 			return rows, err
 		}
 		if _, err := tx.ExecContext(ctx, "ROLLBACK TO attempt"); err != nil {
@@ -163,15 +161,15 @@ func (d *deletion) dropPartition(ctx context.Context, tx *sql.Tx, name string) (
 	return 0, fmt.Errorf("%w; another session, such as pg_dump, is using the table, so no more partitions are dropped in this run", err)
 }
 
-// pgError returns the Postgres error in err, or an empty one.
-func pgError(err error) *pgconn.PgError {
+// detail returns the DETAIL of a Postgres error, or "".
+func detail(err error) string {
 	pgErr, _ := errors.AsType[*pgconn.PgError](err)
-	return cmp.Or(pgErr, &pgconn.PgError{})
+	return cmp.Or(pgErr, &pgconn.PgError{}).Detail
 }
 
 // exportRows runs a query and counts its rows. If there is an export, they are on disk when it returns.
 func (d *deletion) exportRows(ctx context.Context, tx *sql.Tx, query string, arguments ...any) (rows int, err error) {
-	err = eachRow(ctx, tx, func(names, values []string) {
+	err = sqldb.Each(ctx, tx, func(names []string, values []textValue) {
 		if rows++; d.export != nil {
 			d.export.write(names, values)
 		}
@@ -180,60 +178,4 @@ func (d *deletion) exportRows(ctx context.Context, tx *sql.Tx, query string, arg
 		d.exported, err = d.export.sync()
 	}
 	return rows, err
-}
-
-// Export is a CSV file with all columns of the deleted rows.
-type Export struct {
-	file      *os.File
-	csv       *csv.Writer
-	hasHeader bool
-}
-
-// CreateExport never overwrites a file, which may be the only copy of the rows that an earlier run deleted.
-func CreateExport(path string) (*Export, error) {
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("create export: %w; pass a new file to --export", err)
-	}
-	if dir, err := os.Open(filepath.Dir(path)); err == nil { // not every system can sync a directory
-		_, _ = dir.Sync(), dir.Close()
-	}
-	return &Export{file: file, csv: csv.NewWriter(file)}, nil
-}
-
-// Close removes an empty export, so that the same command can be repeated.
-func (e *Export) Close() error {
-	err := e.file.Close()
-	if !e.hasHeader {
-		err = errors.Join(err, os.Remove(e.file.Name()))
-	}
-	return err
-}
-
-// write adds a row. Errors are left for sync to report.
-func (e *Export) write(names, values []string) {
-	if !e.hasHeader {
-		e.hasHeader = true
-		_ = e.csv.Write(names)
-	}
-	_ = e.csv.Write(values)
-}
-
-func (e *Export) sync() (size int64, err error) {
-	e.csv.Flush()
-	size, err = e.file.Seek(0, io.SeekCurrent)
-	if err := errors.Join(err, e.csv.Error(), e.file.Sync()); err != nil {
-		return 0, fmt.Errorf("write export: %w", err)
-	}
-	return size, nil
-}
-
-// truncate removes the rows of a transaction that was rolled back, because the batches will export them again.
-func (e *Export) truncate(size int64) error {
-	if e == nil {
-		return nil
-	}
-	e.csv, e.hasHeader = csv.NewWriter(e.file), size > 0
-	_, err := e.file.Seek(size, io.SeekStart)
-	return errors.Join(err, e.file.Truncate(size))
 }

@@ -19,6 +19,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/migrations/grants"
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
+
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // Table is the prices table in Postgres or SQLite. Except for partitions, the same SQL works on both.
@@ -91,31 +93,6 @@ func (t *Table) transact(ctx context.Context, work func(*sql.Tx) error) error {
 		return err
 	}
 	return tx.Commit()
-}
-
-// eachRow runs a query and passes each result row to visit as text, along with the column names.
-func eachRow(ctx context.Context, tx *sql.Tx, visit func(names, values []string), query string, arguments ...any) error {
-	rows, err := tx.QueryContext(ctx, query, arguments...)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = rows.Close() }()
-	names, err := rows.Columns()
-	if err != nil {
-		return err
-	}
-	values := make([]string, len(names))
-	targets := make([]any, len(names))
-	for i := range values {
-		targets[i] = (*textValue)(&values[i])
-	}
-	for rows.Next() {
-		if err := rows.Scan(targets...); err != nil {
-			return err
-		}
-		visit(names, values)
-	}
-	return rows.Err()
 }
 
 // textValue scans any value without interpreting it, so that even an unreadable row can be exported.
@@ -217,8 +194,7 @@ func (p *Plan) findPartitions(ctx context.Context, tx *sql.Tx) error {
 	if !allowed {
 		return errors.New("this database user can't delete prices; pass the URL of the table's owner in --database")
 	}
-	var old []string
-	err := eachRow(ctx, tx, func(_, values []string) { old = append(old, values[0]) }, oldPartitions, p.cutoff)
+	old, err := sqldb.Strings(ctx, tx, oldPartitions, p.cutoff)
 	if err != nil {
 		return err
 	}

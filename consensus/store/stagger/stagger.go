@@ -1,4 +1,5 @@
-// Package stagger spaces the database writes of the nodes in time (rules 8.2 and 8.3).
+// Package stagger spaces the database writes of the nodes in time (rules 8.2 and 8.3). It is pure arithmetic, and
+// may use nothing else.
 package stagger
 
 import "time"

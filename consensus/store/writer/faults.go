@@ -85,7 +85,7 @@ func (w *Writer) checkRollback(ctx context.Context, c *canary) error {
 		return nil
 	}
 	w.canaryMissed = 0
-	w.recordStoreID("") // this may be a different database
+	w.update(func(s *State) { s.Store = "" }) // this may be a different database
 	w.rejections = rejections{}
 	// The journal doesn't record which database had the row, so this may as well be a move to another one.
 	w.Log.Warn("database is missing earlier prices, writing them from the journal",

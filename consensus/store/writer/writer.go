@@ -1,4 +1,5 @@
-// Package writer stores signed prices in the database.
+// Package writer owns the turns in which a node stores signed prices in the database. It may use the store and
+// consensus, but learns about other nodes only through a Schedule.
 //
 // Every node keeps every certificate in its journal, where the prices stay pending until the node itself has
 // seen their rows. Time is divided into flush windows, and every node takes one turn in each: it reads the
@@ -153,7 +154,7 @@ func (w *Writer) runTurn(ctx context.Context, mode turnMode, dueBy time.Time) er
 		return err
 	}
 	if w.State().Stored.IsZero() && canary.saved.Created.Before(w.Now()) { // the database's clock may be wrong
-		w.recordStored(canary.saved.Created)
+		w.update(func(s *State) { s.Stored = canary.saved.Created })
 	}
 	t := turn{Writer: w, mode: mode, dueBy: dueBy, below: below, verifier: newRowVerifier(&w.Policy), canary: canary}
 	t.verifier.doubtsRoster = mode == leaveMissing
@@ -162,7 +163,7 @@ func (w *Writer) runTurn(ctx context.Context, mode turnMode, dueBy time.Time) er
 		return err
 	}
 	w.suspectIDs = t.verifier.suspectIDs()
-	w.recordSuspectRows(t.verifier.invalidIDs, t.verifier.unreadableIDs)
+	w.update(func(s *State) { s.False, s.Unreadable = t.verifier.invalidIDs, t.verifier.unreadableIDs })
 	return w.checkRollback(ctx, canary)
 }
 
@@ -226,7 +227,8 @@ func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []stri
 	}
 	markErr := t.Journal.Mark(ctx, t.Now(), outcomes)
 	if len(found)+len(written) > 0 {
-		t.recordStored(t.Now())
+		now := t.Now()
+		t.update(func(s *State) { s.Stored = now })
 	}
 	t.Stored(found, written)
 	return errors.Join(insertErr, markErr)
@@ -265,9 +267,7 @@ func (t *turn) matchRows(b batch, entries []store.Found) []store.Outcome {
 }
 
 // insertRows inserts rows and returns those that the database accepted and those that it rejected.
-func (t *turn) insertRows(
-	ctx context.Context, rows []consensus.Row,
-) (written, rejected []store.Outcome, err error) {
+func (t *turn) insertRows(ctx context.Context, rows []consensus.Row) (written, rejected []store.Outcome, err error) {
 	result, err := t.Prices.Insert(ctx, rows)
 	added := make(map[signing.Digest]bool, len(result.New))
 	for _, id := range result.New {
@@ -377,7 +377,7 @@ func (w *Writer) connect(ctx context.Context) error {
 		return nil
 	}
 	id, err := w.Prices.Check(ctx)
-	w.recordStoreID(id)
+	w.update(func(s *State) { s.Store = id })
 	return err
 }
 
@@ -461,21 +461,9 @@ func (w *Writer) correctAge(backlog *store.Backlog) {
 	w.earliest = backlog.Since
 }
 
-func (w *Writer) recordStoreID(id string) {
+// update changes the writer's status.
+func (w *Writer) update(change func(*State)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.state.Store = id
-}
-
-func (w *Writer) recordStored(at time.Time) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.state.Stored = at
-}
-
-func (w *Writer) recordSuspectRows(invalidIDs, unreadableIDs []string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.state.False = invalidIDs
-	w.state.Unreadable = unreadableIDs
+	change(&w.state)
 }

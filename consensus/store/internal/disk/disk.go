@@ -1,4 +1,4 @@
-// Package disk adds timeouts to disk I/O.
+// Package disk adds timeouts to disk I/O. It may use only the standard library.
 //
 // A system call on a hung disk can't be interrupted, so the work runs in its own goroutine and the caller
 // stops waiting for it. A Queue also limits the number of concurrent jobs, so that goroutines don't pile up

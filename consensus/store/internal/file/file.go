@@ -1,4 +1,5 @@
-// Package file opens and migrates a node's SQLite files: the journal and the embedded database.
+// Package file opens and migrates a node's SQLite files: the journal and the embedded database. It may use the SQLite
+// driver and the disk, but knows nothing about the rows in the files.
 //
 // Each file has a schema version. An older file is migrated in a single transaction, so an interrupted
 // migration changes nothing. A file that a later version has changed incompatibly is rejected and left
