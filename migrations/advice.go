@@ -6,15 +6,13 @@ import (
 	"reflect"
 	"slices"
 
-	"ariga.io/atlas/sql/migrate"
 	"ariga.io/atlas/sql/postgres"
 	"ariga.io/atlas/sql/schema"
-	"github.com/jackc/pgx/v5"
 )
 
 // advise returns the SQL for changes that the owner must make. If Postgres needs more than Atlas's statements, the SQL
 // is a transaction, because a failure halfway could stop all inserts.
-func (m *migration) advise(ctx context.Context, driver migrate.Driver, changes []schema.Change) ([]string, error) {
+func (m *migration) advise(ctx context.Context, changes []schema.Change) ([]string, error) {
 	var before, after []string
 	for _, change := range changes {
 		table, is := change.(*schema.ModifyTable)
@@ -28,7 +26,7 @@ func (m *migration) advise(ctx context.Context, driver migrate.Driver, changes [
 			}
 		}
 	}
-	statements, err := render(ctx, driver, changes)
+	statements, err := render(ctx, m.driver, changes)
 	if len(before) > 0 {
 		statements = slices.Concat([]string{"BEGIN"}, before, statements, after, []string{"COMMIT"})
 	}
@@ -38,7 +36,7 @@ func (m *migration) advise(ctx context.Context, driver migrate.Driver, changes [
 // convertColumn adds a USING clause to c if the stored values need one. It returns the statements that remove and
 // restore what would block the change.
 func (m *migration) convertColumn(t *schema.Table, c *schema.ModifyColumn) (before, after []string) {
-	table, column := pgx.Identifier{t.Schema.Name, t.Name}.Sanitize(), pgx.Identifier{c.To.Name}.Sanitize()
+	table, column := qualified(t), quote(c.To.Name)
 	value := column
 	// Any type converts to text by itself, and a cast to varchar(n) would cut long values silently.
 	_, isText := c.To.Type.Type.(*schema.StringType)
@@ -64,7 +62,7 @@ func (m *migration) convertColumn(t *schema.Table, c *schema.ModifyColumn) (befo
 	}
 	if f != nil && c.Change.Is(schema.ChangeType) {
 		createFunction, createTrigger := fillSQL(f)
-		before = append(before, fmt.Sprintf("DROP TRIGGER IF EXISTS %s ON %s", pgx.Identifier{fillTrigger(f)}.Sanitize(), table))
+		before = append(before, fmt.Sprintf("DROP TRIGGER IF EXISTS %s ON %s", quote(fillTrigger(f)), table))
 		after = []string{createFunction, createTrigger}
 	}
 	if value != column {

@@ -2,34 +2,22 @@ package migrations
 
 import (
 	"context"
-	"fmt"
 	"strings"
-
-	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // settingNames translates the most common catalog columns into the SQL that sets them.
 var settingNames = strings.NewReplacer("relreplident", "REPLICA IDENTITY", "indisreplident", "REPLICA IDENTITY",
 	"indisclustered", "CLUSTER ON", "attstattarget", "STATISTICS", "stxstattarget", "STATISTICS", "attstorage", "STORAGE")
 
-// watchCatalog records everything that the catalog says about the given relations. The returned function fails if any
-// of that is no longer true.
-func (m *migration) watchCatalog(ctx context.Context, relations []string) (check func() error, err error) {
-	query, err := m.factsQuery(ctx)
-	if err != nil {
-		return nil, err
+// watchCatalog records everything that the catalog says about the given relations. The returned function fails the
+// migration if any of that is no longer true.
+func (m *migration) watchCatalog(ctx context.Context, relations []string) (check func()) {
+	query := m.factsQuery(ctx)
+	before := m.strings(ctx, "read catalog before the conversion", query, relations)
+	return func() {
+		after := m.strings(ctx, "read catalog after the conversion", query, relations)
+		m.fail(cannotPreserve(lostFacts(before, after)))
 	}
-	before, err := sqldb.Strings(ctx, m.tx, query, relations)
-	if err != nil {
-		return nil, fmt.Errorf("read catalog before the conversion: %w", err)
-	}
-	return func() error {
-		after, err := sqldb.Strings(ctx, m.tx, query, relations)
-		if err != nil {
-			return fmt.Errorf("read catalog after the conversion: %w", err)
-		}
-		return cannotPreserve(lostFacts(before, after))
-	}, nil
 }
 
 // lostFacts compares two results of factsQuery. It names a missing object without its settings. Postgres may rename

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-
-	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // ownedObjects finds the relations $1 and everything that would be dropped with them. It leaves out TOAST tables and
@@ -114,16 +112,13 @@ WHERE part >= 0
 ORDER BY 1`
 
 // factsQuery returns a query for everything that the server's catalogs say about the relations $1.
-func (m *migration) factsQuery(ctx context.Context) (string, error) {
+func (m *migration) factsQuery(ctx context.Context) string {
 	fields := func(c *systemCatalog) []any { return []any{&c.name, &c.key, &c.hasClassOID, &c.unstable} }
-	catalogs, err := sqldb.Collect(ctx, m.tx, fields, systemCatalogs)
-	if err != nil {
-		return "", fmt.Errorf("list system catalogs: %w", err)
-	}
+	catalogs := collect(ctx, m, "list system catalogs", fields, systemCatalogs)
 	queries := []string{relationEntries, dependencyEntries}
 	for _, c := range catalogs {
 		queries = append(queries, c.entries())
 	}
 	entries := "entries (class, object, entry) AS (" + strings.Join(queries, "\nUNION ALL\n") + ")"
-	return ownedObjects + ", " + entries + "\n" + entryFacts, nil
+	return ownedObjects + ", " + entries + "\n" + entryFacts
 }

@@ -2,11 +2,9 @@ package migrations
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"ariga.io/atlas/sql/schema"
-	"github.com/jackc/pgx/v5"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 )
@@ -37,11 +35,10 @@ var shippedComments = []string{
 type comment struct{ kind, relation, column, text string }
 
 func (c comment) object() string {
-	name := pgx.Identifier{c.relation}
 	if c.column != "" {
-		name = append(name, c.column)
+		return c.kind + " " + quote(c.relation, c.column)
 	}
-	return c.kind + " " + name.Sanitize()
+	return c.kind + " " + quote(c.relation)
 }
 
 func commentSQL(object, text string) string {
@@ -71,7 +68,7 @@ func takeComments(s *schema.Schema) (comments []comment) {
 
 // addComments adds the missing comments. It never replaces one, because the owner may have written it. That is worth a
 // warning only if it makes migrate ignore an edit of schema.hcl.
-func (m *migration) addComments(ctx context.Context) error {
+func (m *migration) addComments(ctx context.Context) {
 	const readComment = `SELECT coalesce(col_description(oid, coalesce(attnum, 0)), ''), pg_has_role(relowner, 'USAGE') IS NOT FALSE
 		FROM to_regclass(format('%I.%I', current_schema(), $1::text)) relation LEFT JOIN pg_class ON oid = relation
 			LEFT JOIN pg_attribute ON attrelid = oid AND attname = $2`
@@ -79,10 +76,7 @@ func (m *migration) addComments(ctx context.Context) error {
 	for _, wanted := range m.comments {
 		var stored string
 		var isOwner bool
-		err := m.tx.QueryRowContext(ctx, readComment, wanted.relation, wanted.column).Scan(&stored, &isOwner)
-		if err != nil {
-			return fmt.Errorf("read comment on %s: %w", wanted.object(), err)
-		}
+		m.scan(ctx, "read comment on "+wanted.object(), []any{&stored, &isOwner}, readComment, wanted.relation, wanted.column)
 		statement := commentSQL(wanted.object(), wanted.text)
 		switch {
 		case stored == wanted.text, stored != "" && slices.Contains(shippedComments, wanted.text):
@@ -94,5 +88,5 @@ func (m *migration) addComments(ctx context.Context) error {
 			statements = append(statements, statement)
 		}
 	}
-	return m.runAll(ctx, statements...)
+	m.run(ctx, statements...)
 }

@@ -1,12 +1,9 @@
 package migrations
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
-
-	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // conversion lists the statements that change the prices table. Those in rewrite are slow.
@@ -18,91 +15,64 @@ type conversion struct {
 }
 
 // alterColumns runs a statement that changes the type of some columns of the prices table.
-func (m *migration) alterColumns(ctx context.Context, columns []string, statement string) error {
-	views, err := m.replaceableViews(ctx, columns)
-	if err != nil {
-		return err
-	}
-	if err := m.lock(ctx, views); err != nil {
-		return err
-	}
-	return m.convert(ctx, views, conversion{rewrite: []string{statement}})
+func (m *migration) alterColumns(ctx context.Context, columns []string, statement string) {
+	views := m.replaceableViews(ctx, columns)
+	m.lock(ctx, views)
+	m.convert(ctx, views, conversion{rewrite: []string{statement}})
 }
 
 // replaceTable replaces the prices table with a new one. build receives the two results of readDefinition.
-func (m *migration) replaceTable(ctx context.Context, build func(definition, attached []string) conversion) error {
+func (m *migration) replaceTable(ctx context.Context, build func(definition, attached []string) conversion) {
 	var wholeTable []string // no columns
-	views, err := m.replaceableViews(ctx, wholeTable)
-	if err != nil {
-		return err
-	}
-	if err := m.lock(ctx, views); err != nil {
-		return err
-	}
-	definition, attached, err := m.readDefinition(ctx, "prices")
-	if err != nil {
-		return err
-	}
+	views := m.replaceableViews(ctx, wholeTable)
+	m.lock(ctx, views)
+	definition, attached := m.readDefinition(ctx, "prices")
 	c := build(definition, attached)
 	c.rehearse = true
-	if c.rewrite, err = m.unpublished(ctx, c.rewrite...); err != nil {
-		return err
-	}
-	return m.convert(ctx, views, c)
+	c.rewrite = m.unpublished(ctx, c.rewrite...)
+	m.convert(ctx, views, c)
 }
 
 // convert runs a conversion of the locked prices table. Postgres can't change a column's type or drop a table while a
 // view depends on it, so convert recreates the given views.
 //
 // Nothing is lost silently: convert compares the catalog before and after, and fails if anything is missing.
-func (m *migration) convert(ctx context.Context, views []string, c conversion) error {
+func (m *migration) convert(ctx context.Context, views []string, c conversion) {
 	for _, view := range views {
-		definition, attached, err := m.readDefinition(ctx, view)
-		if err != nil {
-			return err
-		}
+		definition, attached := m.readDefinition(ctx, view)
 		c.before = slices.Insert(c.before, 0, "DROP VIEW "+view)
 		c.after = slices.Concat(c.after, definition, attached)
 	}
 	statements := slices.Concat(c.before, c.rewrite, c.after)
 	if m.dry {
-		return m.runAll(ctx, statements...)
+		m.run(ctx, statements...)
+		return
 	}
-	check, err := m.watchCatalog(ctx, append(views, "prices"))
-	if err != nil {
-		return err
-	}
+	check := m.watchCatalog(ctx, append(views, "prices"))
 	if c.rehearse {
-		trial := migration{tx: m.tx}
-		err := trial.runAll(ctx, slices.Concat([]string{"SAVEPOINT trial"}, c.before, c.after)...)
-		if err == nil {
-			err = cmp.Or(check(), trial.run(ctx, "ROLLBACK TO trial; RELEASE trial"))
+		for _, statement := range slices.Concat([]string{"SAVEPOINT trial"}, c.before, c.after) {
+			m.send(ctx, running(statement), statement)
 		}
-		if err != nil {
-			return err
-		}
+		check()
+		m.send(ctx, "undo the rehearsal", "ROLLBACK TO trial; RELEASE trial")
 	}
-	if err := m.runAll(ctx, statements...); err != nil {
-		return err
-	}
-	return check()
+	m.run(ctx, statements...)
+	check()
 }
 
 // lock blocks concurrent changes to the table and its views, which would be lost. It locks in the same order as
 // readers, to avoid deadlocks. A view is locked by a no-op ALTER VIEW, because LOCK TABLE would also lock the
 // underlying tables, with the privileges of the view's owner.
-func (m *migration) lock(ctx context.Context, views []string) error {
+func (m *migration) lock(ctx context.Context, views []string) {
 	const sameOwner = `SELECT format('ALTER VIEW %s OWNER TO %s', name, relowner::regrole)
 		FROM unnest($1::text[]) WITH ORDINALITY AS views (name, place) JOIN pg_class ON oid = name::regclass
 		ORDER BY place DESC`
-	statements, err := sqldb.Strings(ctx, m.tx, sameOwner, views)
-	if err != nil {
-		return fmt.Errorf("read owners of views: %w", err)
-	}
-	unrecorded := migration{tx: m.tx, dry: m.dry, progress: m.progress}
+	statements := m.strings(ctx, "read owners of views", sameOwner, views)
 	// Once the table is locked, giving up on another lock would spare nobody, and could undo hours of copying.
 	patient := fmt.Sprintf("SET LOCAL lock_timeout = %d", lockTimeout.Milliseconds())
-	return unrecorded.runAll(ctx, append(statements, "LOCK TABLE prices", patient)...)
+	recorded := len(m.ran)
+	m.run(ctx, append(statements, "LOCK TABLE prices", patient)...)
+	m.ran = m.ran[:recorded] // locks are no part of the result
 }
 
 // The steps that recreate a relation, as SQL literals that sort in the order of execution.
@@ -181,7 +151,7 @@ const definitions = `LATERAL (
 
 // readDefinition returns the statements that recreate a table or view, in two parts: the relation with its
 // privileges, and what is attached to it. The CREATE statement of a table is not included.
-func (m *migration) readDefinition(ctx context.Context, name string) (definition, attached []string, err error) {
+func (m *migration) readDefinition(ctx context.Context, name string) (definition, attached []string) {
 	const query = `SELECT statement FROM pg_class rel, format('%s.%I', relnamespace::regnamespace, relname) name, ` +
 		definitions + ` WHERE rel.oid = $1::regclass AND (step > ` + lastStepBeforeRows + `) = $2
 		AND statement IS NOT NULL ORDER BY step, statement`
@@ -189,11 +159,8 @@ func (m *migration) readDefinition(ctx context.Context, name string) (definition
 			upper(regexp_replace(type, '^(table|view) | object$', '')), identity, description)
 		FROM owned JOIN pg_description ON (classoid, objoid) = (class, object), pg_identify_object(class, object, objsubid)
 		ORDER BY 1`
-	definition, err1 := sqldb.Strings(ctx, m.tx, query, name, false)
-	attached, err2 := sqldb.Strings(ctx, m.tx, query, name, true)
-	commented, err3 := sqldb.Strings(ctx, m.tx, comments, []string{name})
-	if err := cmp.Or(err1, err2, err3); err != nil {
-		return nil, nil, fmt.Errorf("read definition of %s: %w", name, err)
-	}
-	return definition, append(attached, commented...), nil
+	action := "read definition of " + name
+	definition = m.strings(ctx, action, query, name, false)
+	attached = m.strings(ctx, action, query, name, true)
+	return definition, append(attached, m.strings(ctx, action, comments, []string{name})...)
 }

@@ -10,7 +10,6 @@ import (
 	"ariga.io/atlas/sql/schema"
 
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // The price columns have one of two types. Both represent the same values, and nodes can write to either.
@@ -70,67 +69,42 @@ func (m *migration) keepDecimals(current, wanted *schema.Table) {
 
 // useSignedDecimals converts the price columns to signedDecimals, unless they already use that format. digits is the
 // expression of the digitsCheck constraint.
-func (m *migration) useSignedDecimals(ctx context.Context, digits string) error {
-	done, err := m.hasSignedDecimals(ctx)
-	if err != nil || done {
-		return err
+func (m *migration) useSignedDecimals(ctx context.Context, digits string) {
+	if m.hasSignedDecimals(ctx) {
+		return
 	}
 	if digits == "" {
-		return fmt.Errorf("schema.hcl has no check constraint %s", digitsCheck)
+		m.failf("schema.hcl has no check constraint %s", digitsCheck)
 	}
 	var changes []string
 	for _, column := range priceColumns {
 		changes = append(changes, "ALTER COLUMN "+column+" TYPE numeric USING trim_scale("+column+")")
 	}
-	checked, err := m.hasDigitsCheck(ctx)
-	if err != nil {
-		return err
-	}
+	const hasCheck = "SELECT EXISTS (SELECT FROM pg_constraint WHERE conrelid = 'prices'::regclass AND conname = $1)"
 	// An existing constraint is always dropped and recreated. On a column of fixedType, Postgres
 	// optimizes away the casts in the expression, and what remains would accept 1e30.
-	if checked {
+	if m.is(ctx, "look up constraint "+digitsCheck, hasCheck, digitsCheck) {
 		changes = append(changes, "DROP CONSTRAINT "+digitsCheck)
 	}
 	changes = append(changes, "ADD CONSTRAINT "+digitsCheck+" CHECK ("+digits+")")
-	return m.alterColumns(ctx, priceColumns, "ALTER TABLE prices "+strings.Join(changes, ", "))
+	m.alterColumns(ctx, priceColumns, "ALTER TABLE prices "+strings.Join(changes, ", "))
 }
 
 // hasSignedDecimals reports whether the table already stores every price as it was signed.
-func (m *migration) hasSignedDecimals(ctx context.Context) (bool, error) {
+func (m *migration) hasSignedDecimals(ctx context.Context) bool {
 	const fixed = `SELECT attname FROM pg_attribute WHERE attrelid = 'prices'::regclass
-		AND attname = ANY(string_to_array($1, ' ')) AND format_type(atttypid, atttypmod) = $2`
-	columns, err := sqldb.Strings(ctx, m.tx, fixed, strings.Join(priceColumns, " "), fixedType)
-	if err != nil {
-		return false, fmt.Errorf("read types of the price columns: %w", err)
-	}
-	if len(columns) > 0 {
-		return false, nil
-	}
+		AND attname = ANY ($1::text[]) AND format_type(atttypid, atttypmod) = $2`
 	// Rows copied from a table of fixedType keep their trailing zeros.
 	const long = `SELECT id FROM prices WHERE scale(price) > min_scale(price)
 		OR scale(lowest) > min_scale(lowest) OR scale(highest) > min_scale(highest) LIMIT 1`
-	rows, err := sqldb.Strings(ctx, m.tx, long)
-	if err != nil {
-		return false, fmt.Errorf("check prices for trailing zeros: %w", err)
-	}
-	return len(rows) == 0, nil
-}
-
-// hasDigitsCheck reports whether the prices table has the digitsCheck constraint.
-func (m *migration) hasDigitsCheck(ctx context.Context) (bool, error) {
-	const query = "SELECT conname FROM pg_constraint WHERE conrelid = 'prices'::regclass AND conname = $1"
-	found, err := sqldb.Strings(ctx, m.tx, query, digitsCheck)
-	if err != nil {
-		return false, fmt.Errorf("look up constraint %s: %w", digitsCheck, err)
-	}
-	return len(found) > 0, nil
+	return len(m.strings(ctx, "read types of the price columns", fixed, priceColumns, fixedType)) == 0 &&
+		len(m.strings(ctx, "check prices for trailing zeros", long)) == 0
 }
 
 // digitsExpression returns the expression of the digitsCheck constraint, or "" if the schema has none.
 func digitsExpression(prices *schema.Table) string {
-	for _, attribute := range prices.Attrs {
-		check, is := attribute.(*schema.Check)
-		if is && check.Name == digitsCheck {
+	for _, check := range prices.Checks() {
+		if check.Name == digitsCheck {
 			return strings.TrimSpace(check.Expr)
 		}
 	}

@@ -1,13 +1,10 @@
 package migrations
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
-
-	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // dependents finds the objects that depend on the columns $1 of prices and its partitions, directly or through views.
@@ -76,14 +73,11 @@ const leafPublications = `SELECT format('ALTER PUBLICATION %I SET (publish_via_p
 
 // replaceableViews returns the views that depend on the given columns, or on the table if there are none,
 // dependencies first. It fails if other objects stand in the way. It takes no lock that blocks other sessions.
-func (m *migration) replaceableViews(ctx context.Context, columns []string) ([]string, error) {
-	views, err1 := sqldb.Strings(ctx, m.tx, dependents+" SELECT name FROM views ORDER BY depth, name", columns)
-	others, err2 := sqldb.Strings(ctx, m.tx, obstacles, columns)
-	fixes, err3 := sqldb.Strings(ctx, m.tx, leafPublications)
-	if err := cmp.Or(err1, err2, err3); err != nil {
-		return nil, fmt.Errorf("find objects that depend on table prices: %w", err)
-	}
-	err := cannotPreserve(others)
+func (m *migration) replaceableViews(ctx context.Context, columns []string) []string {
+	const action = "find objects that depend on table prices"
+	views := m.strings(ctx, action, dependents+" SELECT name FROM views ORDER BY depth, name", columns)
+	err := cannotPreserve(m.strings(ctx, action, obstacles, columns))
+	fixes := m.strings(ctx, action, leafPublications)
 	if len(columns) == 0 && err != nil {
 		err = fmt.Errorf("%w\nthe primary key becomes (id, round_time), so unique keys and foreign keys to prices will need a round_time column", err)
 	}
@@ -91,7 +85,8 @@ func (m *migration) replaceableViews(ctx context.Context, columns []string) ([]s
 		err = errors.Join(err, fmt.Errorf("subscribers would stop receiving the rows of a partitioned table; "+
 			"keep the publication, run this SQL, then repeat the command:\n  %s", strings.Join(fixes, ";\n  ")))
 	}
-	return views, err
+	m.fail(err)
+	return views
 }
 
 // cannotPreserve returns an error that names the given objects and settings, or nil if there are none.

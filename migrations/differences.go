@@ -7,10 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"ariga.io/atlas/sql/migrate"
 	"ariga.io/atlas/sql/postgres"
 	"ariga.io/atlas/sql/schema"
-	"github.com/jackc/pgx/v5"
 
 	"github.com/gossip-price/gossip-price/migrations/columns"
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
@@ -18,13 +16,9 @@ import (
 
 // additions returns the changes that add what the database is missing. Any other difference is a warning, unless it
 // endangers the nodes' rows.
-func (m *migration) additions(ctx context.Context, driver migrate.Driver, wanted *schema.Schema) ([]schema.Change, error) {
-	changes, err := m.differences(ctx, driver, wanted)
-	if err != nil {
-		return nil, err
-	}
+func (m *migration) additions(ctx context.Context, wanted *schema.Schema) []schema.Change {
 	var added, rejected []schema.Change
-	for _, change := range changes {
+	for _, change := range m.differences(ctx, wanted) {
 		switch change := change.(type) {
 		case *schema.AddTable:
 			added = append(added, change)
@@ -32,40 +26,42 @@ func (m *migration) additions(ctx context.Context, driver migrate.Driver, wanted
 			add, ignore, reject := splitChanges(change)
 			added, rejected = append(added, modify(change.T, add...)...), append(rejected, modify(change.T, reject...)...)
 			for _, ignored := range ignore {
-				m.warnAboutChange(ctx, driver, change.T, ignored)
+				m.warnAboutChange(ctx, change.T, ignored)
 			}
 		case *schema.ModifySchema: // its comment
 			if c := schemafile.Attribute[*schema.Comment](wanted.Attrs); c != nil {
-				m.warnIgnored("the schema's comment", commentSQL("SCHEMA "+pgx.Identifier{wanted.Name}.Sanitize(), c.Text))
+				m.warnIgnored("the schema's comment", commentSQL("SCHEMA "+quote(wanted.Name), c.Text))
 			}
 		default:
 			rejected = append(rejected, change)
 		}
 	}
-	if err := m.admit(subjects(slices.Concat(added, rejected)...)...); err != nil {
-		return nil, err
-	}
+	m.fail(m.admit(subjects(slices.Concat(added, rejected)...)...))
 	if len(rejected) > 0 {
-		statements, err := m.advise(ctx, driver, rejected)
+		statements, err := m.advise(ctx, rejected)
 		rejection := fmt.Errorf("%w: the database differs from the expected schema, and migrate does not drop or "+
 			"alter existing objects; check that this is the latest gossip-price, and then, if this SQL is safe "+
 			"for your data, run it yourself and retry:\n%s;",
 			ErrDestructive, strings.Join(statements, ";\n"))
-		return nil, errors.Join(rejection, err)
+		m.fail(errors.Join(rejection, err))
 	}
-	return added, nil
+	return added
 }
 
 // differences returns the changes that would bring the database to the wanted schema.
-func (m *migration) differences(ctx context.Context, driver migrate.Driver, wanted *schema.Schema) ([]schema.Change, error) {
+func (m *migration) differences(ctx context.Context, wanted *schema.Schema) (changes []schema.Change) {
+	if m.err != nil {
+		return nil
+	}
 	options := &schema.InspectOptions{Mode: schema.InspectTables}
 	for _, table := range wanted.Tables {
 		table.Schema = wanted
 		options.Tables = append(options.Tables, table.Name)
 	}
-	current, err := driver.InspectSchema(ctx, wanted.Name, options)
+	current, err := m.driver.InspectSchema(ctx, wanted.Name, options)
 	if err != nil {
-		return nil, fmt.Errorf("inspect schema %s: %w", wanted.Name, err)
+		m.failf("inspect schema %s: %w", wanted.Name, err)
+		return nil
 	}
 	takeComments(current)
 	for _, desired := range wanted.Tables {
@@ -75,35 +71,34 @@ func (m *migration) differences(ctx context.Context, driver migrate.Driver, want
 		}
 		if stored.Name == "prices" {
 			if _, exists := stored.Column("proof"); !exists {
-				return nil, fmt.Errorf("%w: table prices belongs to another application (it has no proof column); "+
+				m.failf("%w: table prices belongs to another application (it has no proof column); "+
 					"give gossip-price its own database, or rename that table: ALTER TABLE prices RENAME TO other_prices",
 					ErrDestructive)
+				return nil
 			}
-			m.keepPrimaryKey(ctx, driver, stored, desired)
+			m.keepPrimaryKey(ctx, stored, desired)
 			m.keepDecimals(stored, desired)
 		}
-		if err := m.speller(wanted.Name, stored.Name).respell(ctx, stored, desired); err != nil {
-			return nil, fmt.Errorf("compare table %s: %w", stored.Name, err)
-		}
+		m.speller(desired).respell(ctx, stored, desired)
 		m.keepUnalterable(stored, desired)
 	}
 	// The driver's own differ would evaluate defaults to compare them, including nextval and random.
-	changes, err := postgres.DefaultDiff.SchemaDiff(current, wanted, schema.DiffNormalized())
-	if err != nil {
-		return nil, fmt.Errorf("compare schemas: %w", err)
-	}
-	return changes, nil
+	m.do("compare schemas", func() error {
+		changes, err = postgres.DefaultDiff.SchemaDiff(current, wanted, schema.DiffNormalized())
+		return err
+	})
+	return changes
 }
 
 // keepPrimaryKey preserves the primary key of prices, as long as it contains id or the table is partitioned. Postgres
 // and TimescaleDB both require the key to include the partitioning column.
-func (m *migration) keepPrimaryKey(ctx context.Context, driver migrate.Driver, stored, wanted *schema.Table) {
+func (m *migration) keepPrimaryKey(ctx context.Context, stored, wanted *schema.Table) {
 	from, to := keyColumns(stored), keyColumns(wanted)
 	if len(from) == 0 || !slices.Contains(from, "id") && schemafile.Attribute[*postgres.Partition](stored.Attrs) == nil {
 		return
 	}
 	if len(to) > 0 && !slices.Equal(to, []string{"id"}) && !slices.Equal(to, from) {
-		m.warnAboutChange(ctx, driver, wanted, &schema.ModifyPrimaryKey{From: stored.PrimaryKey, To: wanted.PrimaryKey})
+		m.warnAboutChange(ctx, wanted, &schema.ModifyPrimaryKey{From: stored.PrimaryKey, To: wanted.PrimaryKey})
 	}
 	wanted.PrimaryKey = stored.PrimaryKey
 }
@@ -147,8 +142,7 @@ func (m *migration) keepUnalterable(stored, wanted *schema.Table) {
 		case old == nil: // dropping it would lose its values
 			m.warn("column %s of table %s can't become a generated column; give it a new name in schema.hcl", to.Name, wanted.Name)
 		default:
-			m.warnIgnored("column "+to.Name+" of table "+wanted.Name, fmt.Sprintf("ALTER TABLE %s DROP COLUMN %s",
-				pgx.Identifier{wanted.Schema.Name, wanted.Name}.Sanitize(), pgx.Identifier{to.Name}.Sanitize()))
+			m.warnIgnored("column "+to.Name+" of table "+wanted.Name, "ALTER TABLE "+qualified(wanted)+" DROP COLUMN "+quote(to.Name))
 		}
 		to.Attrs, to.Default = from.Attrs, from.Default
 	}
@@ -177,7 +171,7 @@ func splitChanges(table *schema.ModifyTable) (added, ignored, rejected []schema.
 // endangersRows reports whether, without a change, the nodes' rows could be rejected, altered, duplicated or unreadable.
 // Nothing else is worth a failure, because Compose starts no node after one.
 func endangersRows(table string, change schema.Change) bool {
-	used, usesTable := map[string]string{"prices": columns.All().String(), "price_store": "single, id"}[table]
+	used, usesTable := map[string][]string{"prices": columns.All().Names(), "price_store": {"single", "id"}}[table]
 	if !usesTable {
 		return false
 	}
@@ -187,7 +181,7 @@ func endangersRows(table string, change schema.Change) bool {
 	case *schema.ModifyIndex:
 		return change.From.Unique && !change.To.Unique
 	case *schema.ModifyColumn:
-		isUsed := slices.Contains(strings.Split(used, ", "), change.To.Name)
+		isUsed := slices.Contains(used, change.To.Name)
 		return isUsed && change.Change != schema.ChangeDefault ||
 			!schemafile.AllNodesCanInsert(change.From) && schemafile.AllNodesCanInsert(change.To)
 	}
@@ -195,7 +189,7 @@ func endangersRows(table string, change schema.Change) bool {
 }
 
 // warnAboutChange reports a change to a table that migrate doesn't apply.
-func (m *migration) warnAboutChange(ctx context.Context, driver migrate.Driver, table *schema.Table, change schema.Change) {
+func (m *migration) warnAboutChange(ctx context.Context, table *schema.Table, change schema.Change) {
 	if m.admit(subjects(change)...) != nil { // warnAboutFile reports it
 		return
 	}
@@ -213,7 +207,7 @@ func (m *migration) warnAboutChange(ctx context.Context, driver migrate.Driver, 
 		object, fix = "index "+change.To.Name, &schema.DropIndex{I: change.From}
 	}
 	object += " of table " + table.Name
-	statements, err := m.advise(ctx, driver, modify(table, fix))
+	statements, err := m.advise(ctx, modify(table, fix))
 	if err != nil {
 		m.warn("%s differs from schema.hcl, and migrate left it alone; change it with ALTER TABLE", object)
 		return
@@ -231,20 +225,16 @@ func modify(table *schema.Table, changes ...schema.Change) []schema.Change {
 
 // checkRepeatable plans the next migration before this one commits, and fails if that would be rejected or add anything
 // again. The indexes that are still to be built are looked up by name, so they can cause neither.
-func (m *migration) checkRepeatable(ctx context.Context, text []byte) error {
+func (m *migration) checkRepeatable(ctx context.Context, text []byte) {
 	if m.dry || len(m.ran) == 0 {
-		return nil
+		return
 	}
-	file, err := readSchema(text)
-	if err != nil {
-		return err
-	}
-	next := migration{tx: m.tx, file: file, dry: true}
-	if err = next.migrateSchema(ctx); err == nil && len(next.ran) > 0 {
-		err = fmt.Errorf("it would repeat %s", strings.Join(next.ran, "; "))
-	}
-	if err != nil {
-		return fmt.Errorf("nothing was changed, because the next migration would fail; correct schema.hcl: %w", err)
-	}
-	return nil
+	m.do("nothing was changed, because the next migration would fail; correct schema.hcl", func() error {
+		next := migration{tx: m.tx, dry: true}
+		next.file, next.err = readSchema(text)
+		if next.migrateSchema(ctx); len(next.ran) > 0 {
+			next.failf("it would repeat %s", strings.Join(next.ran, "; "))
+		}
+		return next.err
+	})
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/partitions"
-	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // gap is a range of round_time, within one month, that no partition covers.
@@ -23,13 +22,9 @@ type gap struct {
 // fillGaps adds the partitions that are missing for stored rows and for the next two months, and moves the rows out
 // of the default partition. Rows move between detached tables, so that no trigger on prices fires
 // and no foreign key cascades.
-func (m *migration) fillGaps(ctx context.Context, t *pricesTable) error {
-	gaps, err := m.findGaps(ctx, t)
-	if err != nil {
-		return fmt.Errorf("find months without a partition: %w", err)
-	}
+func (m *migration) fillGaps(ctx context.Context, t *pricesTable) {
 	var months, moves []string
-	for _, g := range gaps {
+	for _, g := range m.findGaps(ctx, t) {
 		if g.hasRows || !g.isPast {
 			months = append(months, `"`+g.low+`"`)
 		}
@@ -38,37 +33,34 @@ func (m *migration) fillGaps(ctx context.Context, t *pricesTable) error {
 		}
 	}
 	if len(months) == 0 {
-		return nil
+		return
 	}
 	add := "SELECT prices_add_partitions('{" + strings.Join(months, ",") + "}'::timestamptz[])"
 	if len(moves) == 0 {
-		return m.run(ctx, add)
+		m.run(ctx, add)
+		return
 	}
-	statements, err := m.unpublished(ctx,
+	statements := m.unpublished(ctx,
 		"ALTER TABLE prices DETACH PARTITION "+t.defaultPartition,
 		add,
 		strings.Join(moves, ";\n"),
 		"ALTER TABLE prices ATTACH PARTITION "+t.defaultPartition+" DEFAULT")
-	if err != nil {
-		return err
-	}
-	err = m.runAll(ctx, statements...)
-	if pgErr, is := errors.AsType[*pgconn.PgError](err); is && pgErr.Code == "23503" { // foreign_key_violation
-		return fmt.Errorf("move rows out of %s: %s Drop that table's foreign key to prices, repeat the command, "+
+	m.run(ctx, statements...)
+	if pgErr, is := errors.AsType[*pgconn.PgError](m.err); is && pgErr.Code == "23503" { // foreign_key_violation
+		m.err = fmt.Errorf("move rows out of %s: %s Drop that table's foreign key to prices, repeat the command, "+
 			"then add the key again: %w", t.defaultPartition, pgErr.Detail, pgErr)
 	}
-	return err
 }
 
 // findGaps returns the table's gaps, oldest first.
-func (m *migration) findGaps(ctx context.Context, t *pricesTable) ([]gap, error) {
+func (m *migration) findGaps(ctx context.Context, t *pricesTable) []gap {
 	query := `SELECT gaps.low::text, gaps.high::text, gaps.child,
 			EXISTS (SELECT FROM ` + t.defaultPartition + ` stray WHERE stray.round_time >= gaps.low AND stray.round_time < gaps.high),
 			gaps.high <= now()
 		FROM (` + partitions.Gaps("'prices'::regclass") + `) gaps
 		ORDER BY gaps.low`
 	fields := func(g *gap) []any { return []any{&g.low, &g.high, &g.partition, &g.hasRows, &g.isPast} }
-	return sqldb.Collect(ctx, m.tx, fields, query)
+	return collect(ctx, m, "find months without a partition", fields, query)
 }
 
 // moveRows returns the statements that move the gap's rows from the default partition to the gap's new partition.

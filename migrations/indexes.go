@@ -1,20 +1,16 @@
 package migrations
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"unicode"
 
-	"ariga.io/atlas/sql/migrate"
 	"ariga.io/atlas/sql/postgres"
 	"ariga.io/atlas/sql/schema"
-	"github.com/jackc/pgx/v5"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
-	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // largeTable is the size, in bytes, from which building an index would hold up inserts noticeably.
@@ -37,7 +33,7 @@ type index struct {
 }
 
 func (i index) createSQL() string {
-	return fmt.Sprintf("CREATE INDEX %s ON %s %s", pgx.Identifier{i.name}.Sanitize(), i.table, i.definition)
+	return fmt.Sprintf("CREATE INDEX %s ON %s %s", quote(i.name), i.table, i.definition)
 }
 
 // perChunkSQL is createSQL for a hypertable, with one transaction for each chunk.
@@ -58,28 +54,21 @@ const indexExists = `EXISTS (SELECT FROM pg_index JOIN pg_class ON oid = indexre
 
 // missingIndexes returns the indexes that an existing prices table doesn't have, including those that an
 // interrupted build left invalid. It removes them from the wanted schema, so that they are built after the commit.
-func (m *migration) missingIndexes(ctx context.Context, driver migrate.Driver) ([]index, error) {
+func (m *migration) missingIndexes(ctx context.Context) (missing []index) {
 	prices := m.file.Prices
-	table := pgx.Identifier{m.file.Schema.Name, "prices"}.Sanitize()
+	table := quote(m.file.Schema.Name, "prices")
 	const query = "SELECT to_regclass($1) IS NOT NULL AND NOT " + indexExists
-	var missing []index
 	var kept []*schema.Index
 	for _, i := range prices.Indexes {
-		var isMissing bool
-		if err := m.tx.QueryRowContext(ctx, query, table, i.Name).Scan(&isMissing); err != nil {
-			return nil, fmt.Errorf("look up index %s: %w", i.Name, err)
-		}
+		isMissing := m.is(ctx, "look up index "+i.Name, query, table, i.Name)
 		if !isMissing || i.Unique { // a constraint belongs in the transaction
 			kept = append(kept, i)
 			continue
 		}
-		if err := m.admit(i); err != nil {
-			return nil, err
-		}
-		add := &schema.ModifyTable{T: prices, Changes: []schema.Change{&schema.AddIndex{I: i}}}
-		statements, err := render(ctx, driver, []schema.Change{add})
-		if err != nil {
-			return nil, err
+		m.fail(m.admit(i))
+		statements := m.sqlFor(ctx, modify(prices, &schema.AddIndex{I: i}))
+		if m.err != nil {
+			return nil
 		}
 		_, definition, _ := strings.Cut(statements[0], `."prices" `)
 		var where string
@@ -89,51 +78,49 @@ func (m *migration) missingIndexes(ctx context.Context, driver migrate.Driver) (
 		missing = append(missing, index{name: i.Name, table: table, definition: definition, where: where, place: m.file.Describe(i)})
 	}
 	prices.Indexes = kept
-	return missing, nil
+	return missing
 }
 
 // addIndex builds an index, or warns if that would block inserts on a large table. Postgres can't index a partitioned
 // table concurrently, but its CREATE INDEX adopts the indexes that the partitions already have.
-func (o *optional) addIndex(ctx context.Context, i index) (added bool, err error) {
+func (m *migration) addIndex(ctx context.Context, i index) (added bool, err error) {
 	var work indexWork
 	var noSession string // why a concurrent build is impossible
-	err = o.step(ctx, func(ctx context.Context) (err error) {
-		work, err = o.remainingWork(ctx, i)
-		switch {
-		case err != nil || work.isDone:
+	err = m.step(ctx, func(ctx context.Context) {
+		switch work = m.remainingWork(ctx, i); {
+		case work.isDone:
 		case !work.isLarge:
-			err = o.runAll(ctx, append(work.drops(), i.createSQL())...)
+			m.run(ctx, append(work.drops(), i.createSQL())...)
 		case !work.isHypertable:
-			noSession, err = o.keepSession(ctx)
+			noSession = m.keepSession(ctx)
 		}
-		return err
 	})
 	switch {
 	case err != nil:
 		return false, err
 	case work.isDone || !work.isLarge:
 		return true, nil
-	case o.dry && o.partitions:
-		o.ran = append(o.ran, fmt.Sprintf("-- index %q can be planned once the partitions exist", i.name))
+	case m.dry && m.partitions:
+		m.ran = append(m.ran, fmt.Sprintf("-- index %q can be planned once the partitions exist", i.name))
 		return false, nil
 	case work.isHypertable:
-		o.skipIndex(i, "TimescaleDB can't build it without blocking inserts",
+		m.skipIndex(i, "TimescaleDB can't build it without blocking inserts",
 			"run this SQL, which blocks inserts into one chunk at a time", append(work.drops(), i.perChunkSQL()))
 		return false, nil
 	case noSession != "":
-		o.skipIndex(i, "migrate can't build it without blocking inserts "+noSession,
+		m.skipIndex(i, "migrate can't build it without blocking inserts "+noSession,
 			"run each of these statements outside a transaction", work.concurrentSQL())
 		return false, nil
 	}
-	if err = o.runConcurrently(ctx, work.concurrentSQL()); err == nil && work.isPartitioned {
-		err = o.step(ctx, func(ctx context.Context) error { return o.run(ctx, i.createSQL()) })
+	if err = m.runConcurrently(ctx, work.concurrentSQL()); err == nil && work.isPartitioned {
+		err = m.step(ctx, func(ctx context.Context) { m.run(ctx, i.createSQL()) })
 	}
 	return err == nil, err
 }
 
-func (o *optional) skipIndex(i index, reason, remedy string, statements []string) {
-	o.ran = append(o.ran, fmt.Sprintf("-- index %q is skipped", i.name))
-	o.warn("index %s is skipped, because the table is large and %s. Nodes work without the index. "+
+func (m *migration) skipIndex(i index, reason, remedy string, statements []string) {
+	m.ran = append(m.ran, fmt.Sprintf("-- index %q is skipped", i.name))
+	m.warn("index %s is skipped, because the table is large and %s. Nodes work without the index. "+
 		"To add it, %s, and then run migrate again:\n%s;", i.name, reason, remedy, strings.Join(statements, ";\n"))
 }
 
@@ -175,7 +162,7 @@ const indexParts = `WITH leaves AS (
 	SELECT * FROM leaves WHERE oid NOT IN (SELECT indrelid FROM parts WHERE indisvalid)
 ) `
 
-func (m *migration) remainingWork(ctx context.Context, i index) (w indexWork, err error) {
+func (m *migration) remainingWork(ctx context.Context, i index) (w indexWork) {
 	const (
 		state   = "SELECT " + indexExists + ", relkind = 'p' FROM pg_class WHERE oid = to_regclass($1)"
 		invalid = indexParts + "SELECT name FROM parts WHERE NOT indisvalid ORDER BY 1"
@@ -185,43 +172,33 @@ func (m *migration) remainingWork(ctx context.Context, i index) (w indexWork, er
 		isLarge = indexParts + `SELECT coalesce(sum(pg_table_size(oid)), 0) >= $3 FROM (SELECT oid FROM unindexed
 			UNION SELECT inhrelid FROM unindexed JOIN pg_inherits ON inhparent = oid) tables`
 	)
-	if err := m.tx.QueryRowContext(ctx, state, i.table, i.name).Scan(&w.isDone, &w.isPartitioned); err != nil {
-		return w, fmt.Errorf("inspect table prices: %w", err)
-	}
+	m.scan(ctx, "inspect table prices", []any{&w.isDone, &w.isPartitioned}, state, i.table, i.name)
 	definition := i.definition
 	if w.isPartitioned {
-		definition, err = m.storedDefinition(ctx, i)
+		definition = m.storedDefinition(ctx, i)
 	} else {
-		w.isHypertable, err = m.isHypertable(ctx)
+		w.isHypertable = m.isHypertable(ctx)
 	}
-	if err != nil {
-		return w, err
-	}
-	var invalidErr, buildsErr error
-	w.invalid, invalidErr = sqldb.Strings(ctx, m.tx, invalid, i.name, definition)
-	w.builds, buildsErr = sqldb.Strings(ctx, m.tx, builds, i.name, definition)
-	sizeErr := m.tx.QueryRowContext(ctx, isLarge, i.name, definition, largeTable).Scan(&w.isLarge)
-	if err := cmp.Or(invalidErr, buildsErr, sizeErr); err != nil {
-		return w, fmt.Errorf("find unindexed tables: %w", err)
-	}
-	return w, nil
+	const action = "find unindexed tables"
+	w.invalid = m.strings(ctx, action, invalid, i.name, definition)
+	w.builds = m.strings(ctx, action, builds, i.name, definition)
+	w.isLarge = m.is(ctx, action, isLarge, i.name, definition, largeTable)
+	return w
 }
 
 // storedDefinition returns the definition of an index as Postgres spells it. It creates the index on an empty copy of
 // the table, which no other session sees.
-func (m *migration) storedDefinition(ctx context.Context, i index) (definition string, err error) {
+func (m *migration) storedDefinition(ctx context.Context, i index) (definition string) {
 	const (
+		action = "try the index on an empty table"
 		create = "SAVEPOINT trial; CREATE TABLE gossip_price_trial (LIKE prices); CREATE INDEX ON gossip_price_trial "
 		read   = `SELECT substring(pg_get_indexdef(indexrelid) FROM '[.]gossip_price_trial (USING .*)')
 			FROM pg_index WHERE indrelid = 'gossip_price_trial'::regclass`
 	)
-	_, createErr := m.tx.ExecContext(ctx, create+i.definition)
-	readErr := m.tx.QueryRowContext(ctx, read).Scan(&definition)
-	_, undoErr := m.tx.ExecContext(ctx, "ROLLBACK TO trial; RELEASE trial")
-	if err := cmp.Or(createErr, readErr, undoErr); err != nil {
-		return "", fmt.Errorf("try the index on an empty table: %w", err)
-	}
-	return definition, nil
+	m.send(ctx, action, create+i.definition)
+	m.scan(ctx, action, []any{&definition}, read)
+	m.send(ctx, action, "ROLLBACK TO trial; RELEASE trial")
+	return definition
 }
 
 // untunedTables is a query for the leaf tables whose owner hasn't chosen when inserts trigger a vacuum.
@@ -231,16 +208,13 @@ const untunedTables = `SELECT oid::regclass FROM (` + leafTables + `) leaves
 // tuneVacuum makes autovacuum keep up with inserts, because a query can skip the table and read only an index for
 // vacuumed rows. By default, up to a sixth of the table isn't vacuumed. New partitions copy the default partition's
 // settings. The statement blocks neither readers nor writers.
-func (m *migration) tuneVacuum(ctx context.Context) error {
-	untuned, err := sqldb.Strings(ctx, m.tx, untunedTables)
-	if err != nil {
-		return fmt.Errorf("read vacuum settings: %w", err)
-	}
+func (m *migration) tuneVacuum(ctx context.Context) {
+	untuned := m.strings(ctx, "read vacuum settings", untunedTables)
 	if len(untuned) == 0 {
-		return nil
+		return
 	}
 	// The statement finds the tables itself, because the plan for a conversion precedes the partitions.
-	return m.run(ctx, `DO $$ DECLARE leaf regclass; BEGIN
+	m.run(ctx, `DO $$ DECLARE leaf regclass; BEGIN
 FOR leaf IN `+untunedTables+`
 LOOP
   EXECUTE format('ALTER TABLE %s SET (%s)', leaf,

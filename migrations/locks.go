@@ -10,10 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"ariga.io/atlas/sql/schema"
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/gossip-price/gossip-price/global"
+
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 const (
@@ -29,14 +28,11 @@ const (
 	briefWait = 1500 * time.Millisecond
 	// tryPause lets that queue drain before the next try.
 	tryPause = 3500 * time.Millisecond
-
-	// lockNotAvailable is the SQLSTATE of a statement that exceeded lock_timeout.
-	lockNotAvailable = "55P03"
 )
 
-// begin starts a transaction that holds the migration lock. It waits for the lock outside of any transaction, because
+// beginLocked starts a transaction that holds the migration lock. It waits for the lock outside of any transaction, because
 // the other migration's concurrent index build would wait for that transaction in turn.
-func begin(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
+func beginLocked(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
 	for deadline := time.Now().Add(lockTimeout); time.Now().Before(deadline); global.Wait(ctx, lockRetry) {
 		// At a stricter isolation level, the transaction would see the tables as they were before it got its locks.
 		tx, err := conn.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
@@ -54,19 +50,6 @@ func begin(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
 	}
 	return nil, errors.New("acquire migration lock: gave up because another migration is running on this database; " +
 		"try again later")
-}
-
-// beginWith is like begin, and then runs the SQL from displaceAutovacuumSQL, if there is any.
-func beginWith(ctx context.Context, conn *sql.Conn, displace string) (*sql.Tx, error) {
-	tx, err := begin(ctx, conn)
-	if err != nil || displace == "" {
-		return tx, err
-	}
-	if _, err := tx.ExecContext(ctx, displace); err != nil {
-		_ = tx.Rollback() // fails only if the transaction has already ended
-		return nil, fmt.Errorf("wait for autovacuum: %w", err)
-	}
-	return tx, nil
 }
 
 // retryOnLock repeats a transaction until it gets its locks, for up to lockTimeout. Every query on the table queues
@@ -92,14 +75,14 @@ func retryOnLock(try func(wait time.Duration) error, pause func(), holders func(
 	return explainLockTimeout(err)
 }
 
-// displaceAutovacuumSQL returns the SQL that makes autovacuum leave the given tables until the transaction ends. It returns
+// displaceAutovacuumSQL returns the SQL that makes autovacuum leave the file's tables until the transaction ends. It returns
 // "" if autovacuum isn't at work on them, if it would yield to a brief wait anyway, or if the server hides its sessions.
 //
 // Autovacuum yields only to a statement that has waited for deadlock_timeout, which a server may have raised. The SQL
 // waits that long, but only for autovacuum's own kind of lock, which holds up neither reads nor inserts. atLeast is the
 // wait of the try that follows, which must not give up sooner for this. Use the SQL only for a retry, so that a
 // migration without work cancels no vacuum.
-func displaceAutovacuumSQL(ctx context.Context, conn *sql.Conn, tables []*schema.Table, atLeast time.Duration) string {
+func (m *migration) displaceAutovacuumSQL(ctx context.Context, atLeast time.Duration) string {
 	const margin = 500 * time.Millisecond
 	// Autovacuum's sessions have no user. Locking a table also locks its partitions.
 	const query = `SELECT string_agg(DISTINCT format('%s.%I', relnamespace::regnamespace, relname), ', '),
@@ -107,12 +90,12 @@ func displaceAutovacuumSQL(ctx context.Context, conn *sql.Conn, tables []*schema
 		FROM pg_locks JOIN pg_stat_activity USING (pid) JOIN pg_class ON oid = coalesce(pg_partition_root(relation), relation)
 		WHERE usesysid IS NULL AND datname = current_database() AND relname = ANY ($1) AND pg_has_role(relowner, 'USAGE')`
 	var names []string
-	for _, table := range tables {
+	for _, table := range m.file.Schema.Tables {
 		names = append(names, table.Name)
 	}
 	var vacuumed sql.NullString
 	var milliseconds int64
-	err := conn.QueryRowContext(ctx, query, names).Scan(&vacuumed, &milliseconds)
+	err := m.conn.QueryRowContext(ctx, query, names).Scan(&vacuumed, &milliseconds)
 	wait := time.Duration(milliseconds)*time.Millisecond + margin
 	if err != nil || !vacuumed.Valid || wait <= briefWait {
 		return ""
@@ -132,10 +115,7 @@ func lockHolders(ctx context.Context, conn *sql.Conn) []string {
 	return strings.Fields(holders.String)
 }
 
-func isLockTimeout(err error) bool {
-	pgErr, is := errors.AsType[*pgconn.PgError](err)
-	return is && pgErr.Code == lockNotAvailable
-}
+func isLockTimeout(err error) bool { return sqldb.State(err) == sqldb.LockNotAvailable }
 
 // explainLockTimeout adds the cause and the remedy to a lock timeout. Other errors are returned unchanged.
 func explainLockTimeout(err error) error {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // Reports become less frequent while a statement runs, and stop when it ends.
@@ -36,7 +38,7 @@ func TestProgressReportsBackOffAndStop(t *testing.T) {
 
 func TestLockTimeoutErrorNamesTheCause(t *testing.T) {
 	t.Parallel()
-	timeout := &pgconn.PgError{Code: lockNotAvailable}
+	timeout := &pgconn.PgError{Code: sqldb.LockNotAvailable}
 	if err := explainLockTimeout(timeout); !errors.Is(err, timeout) || !strings.Contains(err.Error(), "another session") {
 		t.Errorf("got %v, want it to mention another session", err)
 	}
@@ -85,7 +87,7 @@ func TestLockIsAwaitedBrieflyUnlessTheTableIsNeverFree(t *testing.T) {
 				queued = max(queued, min(wait, left))
 				<-time.After(min(wait, left))
 				if left > wait {
-					return &pgconn.PgError{Code: lockNotAvailable}
+					return &pgconn.PgError{Code: sqldb.LockNotAvailable}
 				}
 				return nil
 			}

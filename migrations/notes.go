@@ -22,7 +22,7 @@ func (m *migration) noteNewRole(name string) {
 }
 
 func (m *migration) note(text string) {
-	if m.onNote != nil {
+	if m.onNote != nil && m.err == nil {
 		m.onNote(text)
 	}
 }

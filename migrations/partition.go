@@ -2,13 +2,11 @@ package migrations
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/partitions"
-	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // addPartitions is the body of the function that creates the partitions for the given months, the current month and
@@ -67,7 +65,7 @@ type pricesTable struct {
 
 // partition brings a table that migrate has partitioned up to date. If requested, it also converts a plain table, or
 // adds the partitions that are missing from a partitioned one.
-func (m *migration) partition(ctx context.Context, requested bool) error {
+func (m *migration) partition(ctx context.Context, requested bool) {
 	const describe = `SELECT relnamespace::regnamespace::text, quote_literal(relnamespace::regnamespace || '.prices'),
 			relowner::regrole::text,
 			(SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute
@@ -81,28 +79,30 @@ func (m *migration) partition(ctx context.Context, requested bool) error {
 			has_schema_privilege(relnamespace, 'CREATE') AND pg_has_role(relowner, 'USAGE')
 		FROM pg_class c LEFT JOIN pg_partitioned_table ON partrelid = c.oid WHERE c.oid = 'prices'::regclass`
 	var t pricesTable
-	err := m.tx.QueryRowContext(ctx, describe).Scan(&t.schema, &t.literal, &t.owner, &t.columns, &t.storage,
-		&t.tablespace, &t.partitionKey, &t.defaultPartition, &t.function, &t.ownerCanCreate, &t.userCanCreate)
-	if err != nil {
-		return fmt.Errorf("inspect table prices: %w", err)
+	fields := []any{
+		&t.schema, &t.literal, &t.owner, &t.columns, &t.storage, &t.tablespace, &t.partitionKey, &t.defaultPartition,
+		&t.function, &t.ownerCanCreate, &t.userCanCreate,
 	}
+	m.scan(ctx, "inspect table prices", fields, describe)
 	switch {
 	case requested && !t.ownerCanCreate && !t.userCanCreate:
-		return fmt.Errorf("role %s can't create partitions; have an administrator run: GRANT CREATE ON SCHEMA %s TO %[1]s",
+		m.failf("role %s can't create partitions; have an administrator run: GRANT CREATE ON SCHEMA %s TO %[1]s",
 			t.owner, t.schema)
 	case t.partitionKey == "RANGE (round_time)" && (requested || t.function != "" && t.userCanCreate):
-		return m.maintainPartitions(ctx, &t, requested)
+		m.maintainPartitions(ctx, &t, requested)
 	case !requested:
-		return nil
 	case t.partitionKey != "":
-		return fmt.Errorf("table prices is already partitioned by %s; run migrate without --partition", t.partitionKey)
+		m.failf("table prices is already partitioned by %s; run migrate without --partition", t.partitionKey)
+	default:
+		m.convertToPartitions(ctx, &t)
 	}
-	if err := m.rejectChildTables(ctx); err != nil {
-		return err
-	}
+}
+
+func (m *migration) convertToPartitions(ctx context.Context, t *pricesTable) {
+	m.rejectChildTables(ctx)
 	m.partitions = true
 	m.noteDumps()
-	return m.replaceTable(ctx, func(definition, attached []string) conversion {
+	m.replaceTable(ctx, func(definition, attached []string) conversion {
 		return conversion{
 			before: slices.Concat([]string{
 				"ALTER TABLE prices RENAME TO prices_unpartitioned",
@@ -122,37 +122,25 @@ func (m *migration) partition(ctx context.Context, requested bool) error {
 }
 
 // rejectChildTables fails if other tables hold rows of prices. replaceTable would list them among the objects to drop.
-func (m *migration) rejectChildTables(ctx context.Context) error {
-	if is, err := m.isHypertable(ctx); err != nil {
-		return err
-	} else if is {
-		return errors.New("table prices is a TimescaleDB hypertable, which is already partitioned; run migrate without --partition")
+func (m *migration) rejectChildTables(ctx context.Context) {
+	if m.isHypertable(ctx) {
+		m.failf("table prices is a TimescaleDB hypertable, which is already partitioned; run migrate without --partition")
 	}
-	children, err := sqldb.Strings(ctx, m.tx, "SELECT 'table ' || inhrelid::regclass FROM pg_inherits WHERE inhparent = 'prices'::regclass ORDER BY 1")
-	if err != nil {
-		return fmt.Errorf("find tables that inherit from prices: %w", err)
-	}
-	if len(children) > 0 {
-		return fmt.Errorf("table prices can't be partitioned, because these tables inherit from it and may hold its rows; "+
+	const query = "SELECT 'table ' || inhrelid::regclass FROM pg_inherits WHERE inhparent = 'prices'::regclass ORDER BY 1"
+	if children := m.strings(ctx, "find tables that inherit from prices", query); len(children) > 0 {
+		m.failf("table prices can't be partitioned, because these tables inherit from it and may hold its rows; "+
 			"nothing was changed, run migrate without --partition:\n  %s", strings.Join(children, "\n  "))
 	}
-	return nil
 }
 
 // isHypertable reports whether TimescaleDB manages the prices table.
-func (m *migration) isHypertable(ctx context.Context) (is bool, err error) {
+func (m *migration) isHypertable(ctx context.Context) bool {
 	const (
 		installed = "SELECT EXISTS (SELECT FROM pg_views WHERE (schemaname, viewname) = ('timescaledb_information', 'hypertables'))"
 		listed    = `SELECT EXISTS (SELECT FROM timescaledb_information.hypertables
 			WHERE (hypertable_schema, hypertable_name) = (current_schema(), 'prices'))`
 	)
-	if err = m.tx.QueryRowContext(ctx, installed).Scan(&is); is {
-		err = m.tx.QueryRowContext(ctx, listed).Scan(&is)
-	}
-	if err != nil {
-		return false, fmt.Errorf("look up hypertables: %w", err)
-	}
-	return is, nil
+	return m.is(ctx, "look up hypertables", installed) && m.is(ctx, "look up hypertables", listed)
 }
 
 // automation returns the statements that create or update the function. With repair, they also provide the
@@ -181,23 +169,14 @@ func (t *pricesTable) automation(repair bool) (statements []string) {
 
 // maintainPartitions updates the function and the partitions' privileges. With repair, it also adds the missing
 // partitions.
-func (m *migration) maintainPartitions(ctx context.Context, t *pricesTable, repair bool) error {
-	restrictions, err := sqldb.Strings(ctx, m.tx, partitions.Restrictions("'prices'::regclass"))
-	if err != nil {
-		return fmt.Errorf("read privileges on partitions: %w", err)
-	}
-	toSecure, err := sqldb.Strings(ctx, m.tx, partitions.ToSecure("'prices'::regclass"))
-	if err != nil {
-		return fmt.Errorf("read row-level security of partitions: %w", err)
-	}
+func (m *migration) maintainPartitions(ctx context.Context, t *pricesTable, repair bool) {
+	restrictions := m.strings(ctx, "read privileges on partitions", partitions.Restrictions("'prices'::regclass"))
+	toSecure := m.strings(ctx, "read row-level security of partitions", partitions.ToSecure("'prices'::regclass"))
 	if len(toSecure) > 0 {
 		m.noteDumps()
 	}
-	if err := m.runAll(ctx, append(restrictions, t.automation(repair)...)...); err != nil {
-		return err
+	m.run(ctx, append(restrictions, t.automation(repair)...)...)
+	if repair && t.defaultPartition != "" { // a new default partition is empty, and comes with the next months
+		m.fillGaps(ctx, t)
 	}
-	if !repair || t.defaultPartition == "" { // a new default partition is empty, and comes with the next months
-		return nil
-	}
-	return m.fillGaps(ctx, t)
 }

@@ -25,11 +25,12 @@ import (
 // admit is called for the objects that the migration is about to create, or to advise SQL for. It warns about their
 // risky problems, and fails if any of them is harmful. A harmful problem stays in m.problems, for warnAboutFile.
 func (m *migration) admit(objects ...any) error {
+	createsPrices := slices.Contains(objects, any(m.file.Prices)) // with all of its objects
 	var harms []string
 	var remaining []review.Problem
 	for _, p := range m.problems {
 		switch {
-		case !slices.Contains(objects, p.Object):
+		case !createsPrices && !slices.Contains(objects, p.Object):
 			remaining = append(remaining, p)
 		case p.Severity == review.Harmful:
 			harms, remaining = append(harms, p.Text), append(remaining, p)
@@ -80,14 +81,12 @@ func (m *migration) warnAboutFile() {
 	}
 }
 
-// subjects returns the objects of schema.hcl that changes would create or alter.
+// subjects returns the objects of schema.hcl that changes would create or alter, and the indexes that they would drop.
 func subjects(changes ...schema.Change) (objects []any) {
 	for _, change := range changes {
 		switch change := change.(type) {
 		case *schema.AddTable:
-			t := change.T
-			objects = slices.Concat(objects, []any{t, t.PrimaryKey},
-				asAny(t.Columns), asAny(t.Indexes), asAny(t.Checks()), asAny(t.ForeignKeys))
+			objects = append(objects, change.T)
 		case *schema.ModifyTable:
 			objects = append(objects, subjects(change.Changes...)...)
 		case *schema.AddColumn:
@@ -97,7 +96,9 @@ func subjects(changes ...schema.Change) (objects []any) {
 		case *schema.AddIndex:
 			objects = append(objects, change.I)
 		case *schema.ModifyIndex:
-			objects = append(objects, change.To)
+			objects = append(objects, change.From, change.To)
+		case *schema.DropIndex:
+			objects = append(objects, change.I)
 		case *schema.AddCheck:
 			objects = append(objects, change.C)
 		case *schema.ModifyCheck:
@@ -111,12 +112,4 @@ func subjects(changes ...schema.Change) (objects []any) {
 		}
 	}
 	return objects
-}
-
-func asAny[T any](objects []T) []any {
-	result := make([]any, len(objects))
-	for i, object := range objects {
-		result[i] = object
-	}
-	return result
 }

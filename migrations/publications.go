@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-
-	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // publication is a logical replication publication.
@@ -30,17 +28,14 @@ ORDER BY 1`
 
 // unpublished wraps statements that copy rows, so that logical replication skips them. A subscriber already has
 // these rows, and would stop at the first duplicate. Other transactions never see the changed publications.
-func (m *migration) unpublished(ctx context.Context, statements ...string) ([]string, error) {
+func (m *migration) unpublished(ctx context.Context, statements ...string) []string {
 	fields := func(p *publication) []any { return []any{&p.name, &p.operations} }
-	publications, err := sqldb.Collect(ctx, m.tx, fields, pricesPublications)
-	if err != nil {
-		return nil, fmt.Errorf("read publications of table prices: %w", err)
-	}
+	publications := collect(ctx, m, "read publications of table prices", fields, pricesPublications)
 	const publish = "ALTER PUBLICATION %s SET (publish = '%s')"
 	var pause, resume []string
 	for _, p := range publications {
 		pause = append(pause, fmt.Sprintf(publish, p.name, ""))
 		resume = append(resume, fmt.Sprintf(publish, p.name, p.operations))
 	}
-	return slices.Concat(pause, statements, resume), nil
+	return slices.Concat(pause, statements, resume)
 }

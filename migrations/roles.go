@@ -2,10 +2,8 @@ package migrations
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/gossip-price/gossip-price/migrations/columns"
-	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // nodeGrants generates the privileges and policies that node roles are missing in the current schema. $1 lists the
@@ -55,12 +53,9 @@ WHERE relrowsecurity AND NOT EXISTS (SELECT FROM pg_policy WHERE polrelid = pg_c
 ORDER BY 1)`
 
 // grantToNodes grants every node role the table privileges that this version needs. It never revokes any.
-func (m *migration) grantToNodes(ctx context.Context) error {
-	statements, err := sqldb.Strings(ctx, m.tx, nodeGrants, columns.Written().String())
-	if err != nil {
-		return fmt.Errorf("read privileges of node roles: %w", err)
-	}
-	return m.runAll(ctx, statements...)
+func (m *migration) grantToNodes(ctx context.Context) {
+	statements := m.strings(ctx, "read privileges of node roles", nodeGrants, columns.Written().String())
+	m.run(ctx, statements...)
 }
 
 // defaultWrites generates the statements that leave other roles at most SELECT on the two tables.
@@ -72,10 +67,7 @@ GROUP BY relnamespace, relname, grantee ORDER BY 1`
 
 // revokeDefaultWrites takes back the write access that default privileges have given other roles to the new tables.
 // Some providers give it to the role of their public HTTP API, through which anyone could delete prices.
-func (m *migration) revokeDefaultWrites(ctx context.Context) error {
-	statements, err := sqldb.Strings(ctx, m.tx, defaultWrites)
-	if err != nil {
-		return fmt.Errorf("read privileges on the new tables: %w", err)
-	}
-	return m.runAll(ctx, statements...)
+func (m *migration) revokeDefaultWrites(ctx context.Context) {
+	statements := m.strings(ctx, "read privileges on the new tables", defaultWrites)
+	m.run(ctx, statements...)
 }

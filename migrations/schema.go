@@ -31,66 +31,51 @@ func readSchema(text []byte) (*schemafile.File, error) {
 }
 
 // migrateSchema adds the objects of schema.hcl that are missing from the database.
-func (m *migration) migrateSchema(ctx context.Context) error {
-	wanted := m.file.Schema
-	driver, err := postgres.Open(m.tx)
-	if err != nil {
-		return err
+func (m *migration) migrateSchema(ctx context.Context) {
+	if m.err == nil {
+		m.driver, m.err = postgres.Open(m.tx)
 	}
 	var name, user sql.NullString
 	var notOwner bool // the prices table exists and belongs to another role
 	const query = `SELECT current_schema(), current_user, EXISTS (SELECT FROM pg_tables
 		WHERE schemaname = current_schema() AND tablename = 'prices' AND NOT pg_has_role(tableowner, 'USAGE'))`
-	if err := m.tx.QueryRowContext(ctx, query).Scan(&name, &user, &notOwner); err != nil {
-		return fmt.Errorf("find schema: %w", err)
-	}
+	m.scan(ctx, "find schema", []any{&name, &user, &notOwner}, query)
 	if !name.Valid {
-		return fmt.Errorf("find schema: search_path contains no schema that user %q can access; "+
+		m.failf("find schema: search_path contains no schema that user %q can access; "+
 			"create the schema, or grant USAGE on it", user.String)
+		return
 	}
+	wanted := m.file.Schema
 	if wanted.Name != "public" && wanted.Name != name.String {
 		m.warn("%s has no effect, and the tables are in schema %s; choose their schema with search_path=NAME in every "+
 			"database URL", m.file.Describe(wanted), name.String)
 	}
 	wanted.Name = name.String
 	m.comments = takeComments(wanted)
-	if m.indexes, err = m.missingIndexes(ctx, driver); err != nil {
-		return err
-	}
-	changes, err := m.additions(ctx, driver, wanted)
-	if err != nil {
-		return err
-	}
+	m.indexes = m.missingIndexes(ctx)
+	changes := m.additions(ctx, wanted)
 	m.addsColumns = slices.ContainsFunc(changes, addsColumn)
-	changes, err = m.addFilled(ctx, driver, changes)
-	if err != nil {
-		return err
-	}
-	statements, err := render(ctx, driver, changes)
-	if err != nil {
-		return err
-	}
-	for _, statement := range statements {
-		run := m.run
+	for _, statement := range m.sqlFor(ctx, m.addFilled(ctx, changes)) {
 		if strings.HasPrefix(statement, "CREATE TABLE") { // blocks nobody, and the next steps need the table
-			run = m.execute
+			m.execute(ctx, m.tx, statement)
+		} else {
+			m.run(ctx, statement)
 		}
-		err := run(ctx, statement)
-		if grants.Denied(err) && notOwner {
-			return fmt.Errorf("%w; %s", err, ownerHint)
+		switch {
+		case m.err == nil:
+			continue
+		case grants.Denied(m.err) && notOwner:
+			m.err = fmt.Errorf("%w; %s", m.err, ownerHint)
+		case grants.Denied(m.err):
+			m.err = fmt.Errorf("%w; have an administrator run: GRANT CREATE ON SCHEMA %s TO %s",
+				m.err, quote(name.String), quote(user.String))
+		default:
+			m.err = m.explainViolation(m.err)
 		}
-		if grants.Denied(err) {
-			return fmt.Errorf("%w; have an administrator run: GRANT CREATE ON SCHEMA %s TO %s",
-				err, pgx.Identifier{name.String}.Sanitize(), pgx.Identifier{user.String}.Sanitize())
-		}
-		if err != nil {
-			return m.explainViolation(err)
-		}
+		return
 	}
-	if err := m.fillInserts(ctx, name.String); err != nil {
-		return err
-	}
-	return m.ensureStoreID(ctx)
+	m.fillInserts(ctx)
+	m.ensureStoreID(ctx)
 }
 
 // addsColumn reports whether a change adds a column to an existing table.
@@ -103,23 +88,35 @@ func addsColumn(change schema.Change) bool {
 }
 
 // ensureStoreID assigns the database a random ID if it has none.
-func (m *migration) ensureStoreID(ctx context.Context) error {
+func (m *migration) ensureStoreID(ctx context.Context) {
 	const statement = "INSERT INTO price_store (id) VALUES (gen_random_uuid()::text) ON CONFLICT DO NOTHING"
-	result, err := m.tx.ExecContext(ctx, statement)
-	if grants.Denied(err) {
-		err = fmt.Errorf("%w; %s", err, ownerHint)
+	m.do(running(statement), func() error {
+		result, err := m.tx.ExecContext(ctx, statement)
+		if grants.Denied(err) {
+			return fmt.Errorf("%w; %s", err, ownerHint)
+		} else if err != nil {
+			return err
+		}
+		rows, err := result.RowsAffected()
+		if rows > 0 {
+			m.ran = append(m.ran, statement)
+		}
+		return err
+	})
+}
+
+// quote returns a name for SQL, from its parts.
+func quote(parts ...string) string { return pgx.Identifier(parts).Sanitize() }
+
+// qualified returns the quoted name of a table, with its schema.
+func qualified(table *schema.Table) string { return quote(table.Schema.Name, table.Name) }
+
+// sqlFor is render for changes that the migration makes itself.
+func (m *migration) sqlFor(ctx context.Context, changes []schema.Change) (statements []string) {
+	if m.err == nil {
+		statements, m.err = render(ctx, m.driver, changes)
 	}
-	if err != nil {
-		return fmt.Errorf("run %q: %w", statement, err)
-	}
-	rows, err := result.RowsAffected()
-	if err != nil {
-		return fmt.Errorf("run %q: %w", statement, err)
-	}
-	if rows > 0 {
-		m.ran = append(m.ran, statement)
-	}
-	return nil
+	return statements
 }
 
 // render converts changes to SQL statements.
@@ -128,7 +125,16 @@ func render(ctx context.Context, driver migrate.Driver, changes []schema.Change)
 		return nil, nil
 	}
 	names := map[*schema.Index]string{}
-	collectIndexNames(changes, names)
+	for _, object := range subjects(changes...) {
+		switch object := object.(type) {
+		case *schema.Table:
+			for _, i := range object.Indexes {
+				names[i] = i.Name
+			}
+		case *schema.Index:
+			names[object] = object.Name
+		}
+	}
 	for i, name := range names {
 		i.Name = strings.ReplaceAll(name, `"`, `""`) // Atlas quotes a name without escaping it
 	}
@@ -144,22 +150,4 @@ func render(ctx context.Context, driver migrate.Driver, changes []schema.Change)
 		statements[i] = change.Cmd
 	}
 	return statements, nil
-}
-
-// collectIndexNames records the name of each index that the changes create or drop.
-func collectIndexNames(changes []schema.Change, names map[*schema.Index]string) {
-	for _, change := range changes {
-		switch change := change.(type) {
-		case *schema.AddTable:
-			for _, i := range change.T.Indexes {
-				names[i] = i.Name
-			}
-		case *schema.ModifyTable:
-			collectIndexNames(change.Changes, names)
-		case *schema.AddIndex:
-			names[change.I] = change.I.Name
-		case *schema.DropIndex:
-			names[change.I] = change.I.Name
-		}
-	}
 }

@@ -1,7 +1,6 @@
 package migrations
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,8 +9,6 @@ import (
 
 	"ariga.io/atlas/sql/postgres"
 	"ariga.io/atlas/sql/schema"
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 )
@@ -19,37 +16,35 @@ import (
 // speller compares the SQL in a table's definition by its meaning. Atlas compares it as text, but Postgres has its own
 // spelling: pair = 'A' comes back as (pair = 'A'::text), and may change again in a conversion or a restore.
 type speller struct {
-	m           *migration
-	table, name string // quoted, with and without the schema
-	err         error  // the first failure, after which the results are meaningless
+	m      *migration
+	table  *schema.Table // as schema.hcl has it
+	action string        // for errors
 }
 
-func (m *migration) speller(schemaName, table string) *speller {
-	return &speller{m: m, table: pgx.Identifier{schemaName, table}.Sanitize(), name: pgx.Identifier{table}.Sanitize()}
+func (m *migration) speller(table *schema.Table) *speller {
+	return &speller{m: m, table: table, action: "compare table " + table.Name}
 }
 
 // same reports whether Postgres reduces two expressions over the table's columns to the same one. An invalid
 // expression equals no other. Unlike a scratch table, EXPLAIN needs neither TEMP nor CREATE.
 func (s *speller) same(ctx context.Context, a, b string) bool {
-	if a == b || s.err != nil {
+	if a == b {
 		return true
 	}
 	query := fmt.Sprintf("EXPLAIN (VERBOSE, FORMAT JSON) SELECT (%s), (%s) FROM json_populate_recordset(NULL::%s, '[]') %s",
-		a, b, s.table, s.name)
+		a, b, qualified(s.table), quote(s.table.Name))
 	var text []byte
-	var failure *pgconn.PgError
-	failure, s.err = s.m.attempt(ctx, func() error { return s.m.tx.QueryRowContext(ctx, query).Scan(&text) })
-	if failure != nil || s.err != nil {
+	if failure := s.m.attempt(ctx, func() { s.m.scan(ctx, s.action, []any{&text}, query) }); failure != nil {
 		return false
 	}
 	var plans [1]struct{ Plan struct{ Output [2]string } }
-	s.err = json.Unmarshal(text, &plans)
+	s.m.do(s.action, func() error { return json.Unmarshal(text, &plans) })
 	return plans[0].Plan.Output[0] == plans[0].Plan.Output[1]
 }
 
 // respell gives the stored table the wanted table's spelling wherever the two mean the same, so that Atlas finds only
 // real differences.
-func (s *speller) respell(ctx context.Context, stored, wanted *schema.Table) error {
+func (s *speller) respell(ctx context.Context, stored, wanted *schema.Table) {
 	for _, to := range wanted.Columns {
 		if from, exists := stored.Column(to.Name); exists {
 			s.respellColumn(ctx, from, to)
@@ -74,7 +69,6 @@ func (s *speller) respell(ctx context.Context, stored, wanted *schema.Table) err
 	if from != nil && to != nil && strings.EqualFold(from.T, to.T) && slices.EqualFunc(from.Parts, to.Parts, sameKey) {
 		stored.Attrs = append(schema.RemoveAttr[*postgres.Partition](stored.Attrs), to)
 	}
-	return s.err
 }
 
 func (s *speller) respellColumn(ctx context.Context, stored, wanted *schema.Column) {
@@ -84,8 +78,9 @@ func (s *speller) respellColumn(ctx context.Context, stored, wanted *schema.Colu
 		FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
 		WHERE attrelid = $1::regclass AND attname = $2`
 	var kind, value, collation string
+	s.m.scan(ctx, s.action, []any{&kind, &value, &collation}, query, qualified(s.table), stored.Name)
 	wantedKind, err := postgres.FormatType(wanted.Type.Type)
-	s.err = cmp.Or(s.err, err, s.m.tx.QueryRowContext(ctx, query, s.table, stored.Name).Scan(&kind, &value, &collation))
+	s.m.do(s.action, func() error { return err })
 	if serial, is := wanted.Type.Type.(*postgres.SerialType); is { // shorthand for an integer and a default
 		serial.SetType(serial.IntegerType())
 		return

@@ -1,6 +1,8 @@
 // Package columns defines the columns of the prices table and converts between their text form and
-// consensus.Row. SQL statements and the privileges of node roles are generated from these definitions. See
-// the top of migrations/schema.hcl for how to add a column.
+// consensus.Row. It may use consensus, but no database.
+//
+// SQL statements and the privileges of node roles are generated from these definitions. See the top of
+// migrations/schema.hcl for how to add a column.
 //
 // This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
@@ -98,14 +100,17 @@ func filter(keep func(Column) bool) *Set {
 	return &Set{Columns: kept, row: row}
 }
 
-// String returns the column names as a comma-separated SQL list.
-func (s *Set) String() string {
+// Names returns the column names.
+func (s *Set) Names() []string {
 	names := make([]string, len(s.Columns))
 	for i, c := range s.Columns {
 		names[i] = c.Name
 	}
-	return strings.Join(names, ", ")
+	return names
 }
+
+// String returns the column names as a comma-separated SQL list.
+func (s *Set) String() string { return strings.Join(s.Names(), ", ") }
 
 // Encode returns the text of each column of row. The set must contain only columns that nodes write.
 func (s *Set) Encode(row *consensus.Row) []string {

@@ -31,7 +31,7 @@ func Audit(ctx context.Context, databaseURL string) (findings []string, err erro
 	// A hardened database may deny set_config, so only a search_path, which a pooler may have dropped, relies on it.
 	_, err = tx.ExecContext(ctx, "SET LOCAL timezone = 'UTC'; SET LOCAL datestyle = 'ISO'; SET LOCAL jit = off")
 	if searchPath := config.ConnConfig.RuntimeParams["search_path"]; err == nil && searchPath != "" {
-		_, err = tx.ExecContext(ctx, "SELECT set_config('search_path', $1, true)", searchPath)
+		_, err = tx.ExecContext(ctx, sqldb.SetSearchPath, searchPath)
 	}
 	if err == nil {
 		findings, err = sqldb.Strings(ctx, tx, auditQuery)

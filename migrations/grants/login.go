@@ -1,7 +1,6 @@
 package grants
 
 import (
-	"crypto/rand"
 	"fmt"
 	"net/url"
 	"os"
@@ -35,9 +34,7 @@ func Parse(ownerURL, nodeURL string) (Role, error) {
 	if node.ConnConfig.Password == "" {
 		return role, nil
 	}
-	salt := make([]byte, saltLength)
-	_, _ = rand.Read(salt) // never fails
-	role.verifier, err = verifier(node.ConnConfig.Password, salt)
+	role.verifier, err = verifier(node.ConnConfig.Password)
 	return role, err
 }
 

@@ -2,14 +2,13 @@ package grants
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
+
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // ReplacePassword gives the user of a URL the password in that URL, if the server rejects that password and accepts
@@ -23,9 +22,7 @@ func ReplacePassword(ctx context.Context, url, old string) (replaced bool, err e
 	if !isWrongPassword(ctx, login) {
 		return false, nil
 	}
-	salt := make([]byte, saltLength)
-	_, _ = rand.Read(salt) // never fails
-	hashed, err := verifier(login.Password, salt)
+	hashed, err := verifier(login.Password)
 	if err != nil {
 		return false, err
 	}
@@ -47,6 +44,5 @@ func isWrongPassword(ctx context.Context, login *pgx.ConnConfig) bool {
 	if err == nil {
 		_ = conn.Close(ctx)
 	}
-	rejection, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && rejection.Code == invalidPassword
+	return sqldb.State(err) == invalidPassword
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/pbkdf2"
+	"crypto/rand"
 	"crypto/sha256"
 	"database/sql"
 	"encoding/base64"
@@ -91,10 +92,7 @@ func AddPasswordHint(err error, statements ...string) error {
 const hidden = "'(hidden)'"
 
 // Denied reports whether the server rejected a statement for insufficient privileges.
-func Denied(err error) bool {
-	pgErr, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && pgErr.Code == "42501" // insufficient_privilege
-}
+func Denied(err error) bool { return sqldb.State(err) == "42501" } // insufficient_privilege
 
 func (r *Role) run(ctx context.Context, statement string) error {
 	text := statement
@@ -253,7 +251,9 @@ const (
 
 // verifier returns the SCRAM-SHA-256 verifier that Postgres stores for a password (RFC 5802, section 3).
 // Computing it here keeps the password out of SQL statements, and therefore out of the server log.
-func verifier(password string, salt []byte) (string, error) {
+func verifier(password string) (string, error) {
+	salt := make([]byte, saltLength)
+	_, _ = rand.Read(salt) // never fails
 	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
 	if err != nil {
 		return "", fmt.Errorf("hash password of the node role: %w", err)

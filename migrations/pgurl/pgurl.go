@@ -1,4 +1,5 @@
-// Package pgurl parses Postgres URLs into connection settings, and keeps credentials out of its errors.
+// Package pgurl parses Postgres URLs into connection settings, and keeps credentials out of its errors. It may
+// use the Postgres driver and read credential files, but opens no connection.
 //
 // This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].

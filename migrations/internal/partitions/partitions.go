@@ -1,5 +1,5 @@
 // Package partitions defines what a partitioned prices table should look like, as SQL that migrate, the audit and
-// the function prices_add_partitions share.
+// the function prices_add_partitions share. It only builds text, and may use nothing else.
 package partitions
 
 import "fmt"

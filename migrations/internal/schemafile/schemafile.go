@@ -1,5 +1,7 @@
-// Package schemafile reads schema.hcl. Besides the schema that Atlas finds in it, it reports what Atlas doesn't: the
-// fill attributes, the line of each object, and everything that has no effect.
+// Package schemafile reads schema.hcl. It may use Atlas and package grants, but no database.
+//
+// Besides the schema that Atlas finds in the file, it reports what Atlas doesn't: the fill attributes, the line of each
+// object, and everything that has no effect.
 package schemafile
 
 import (
