@@ -9,9 +9,17 @@ import (
 	"ariga.io/atlas/sql/postgres"
 	"ariga.io/atlas/sql/schema"
 
-	"github.com/gossip-price/gossip-price/migrations/grants"
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 )
+
+// checkCreatedTime checks that created_time is the time of the insert, because readers find new rows by it.
+func (r *review) checkCreatedTime(ctx context.Context) {
+	const isNow = "(created_time BETWEEN now() - interval '1 minute' AND clock_timestamp() + interval '1 minute') IS TRUE"
+	if r.query(ctx, "SELECT bool_and("+isNow+") FROM "+r.storedRows(), "created_time").outcome == isFalse {
+		c, _ := r.file.Prices.Column("created_time")
+		r.report(Harmful, c, `must be the time of the insert, because readers follow the table by it; write default = sql("now()")`)
+	}
+}
 
 // checkConstraints looks for check constraints and foreign keys that reject the samples.
 //
@@ -103,7 +111,7 @@ func (r *review) checkIndex(ctx context.Context, index *schema.Index) {
 func (r *review) samplesConflict(ctx context.Context, index *schema.Index) bool {
 	key, where := indexSQL(index)
 	hasTwins := r.query(ctx, "SELECT bool_or("+where+") FROM "+r.rowsSoFar(r.twinSamples(), "prices"), where).outcome == isTrue
-	if !hasTwins && mentions(where, strings.Split(grants.Written, ", ")...) { // real rows may match price > 5000
+	if !hasTwins && mentions(where, writtenByEveryNode...) { // real rows may match price > 5000
 		where = "true"
 	}
 	if distinct := schemafile.Attribute[*postgres.IndexNullsDistinct](index.Attrs); distinct == nil || distinct.V {

@@ -29,30 +29,32 @@ type input struct {
 }
 
 // checkFillOrder reports each fill that uses a column which gets its value later. It needs all steps of the insert.
-func (r *review) checkFillOrder(ctx context.Context, all, filled []column) {
-	inputs := append(r.inputsInFile(all), r.inputsOutsideFile(ctx)...)
-	for _, c := range filled {
-		f := r.fillFormula(c)
-		problem := r.firstOrderProblem(ctx, c, f, inputs)
+func (r *review) checkFillOrder(ctx context.Context) {
+	inputs := append(r.inputsInFile(), r.inputsOutsideFile(ctx)...)
+	for _, f := range r.formulas() {
+		if f.kind != fillKind {
+			continue
+		}
+		problem := r.firstOrderProblem(ctx, f, inputs)
 		if problem == "" {
 			continue
 		}
-		if r.hasFallback(ctx, c, f) {
-			r.report(Risky, c.Column, "has a fill that uses %s", problem)
+		if r.hasFallback(ctx, f) {
+			r.report(Risky, f.Column, "has a fill that uses %s", problem)
 			continue
 		}
 		// The column's other problems, such as a null value, are symptoms of this one.
-		r.problems = slices.DeleteFunc(r.problems, func(p Problem) bool { return p.Object == c.Column })
-		r.report(Harmful, c.Column, "has a fill that uses %s", problem)
+		r.problems = slices.DeleteFunc(r.problems, func(p Problem) bool { return p.Object == f.Column })
+		r.report(Harmful, f.Column, "has a fill that uses %s", problem)
 	}
 }
 
-func (r *review) inputsInFile(all []column) (inputs []input) {
-	for _, c := range all {
+func (r *review) inputsInFile() (inputs []input) {
+	for _, c := range r.columns {
 		inputs = append(inputs, input{
 			name:      c.Name,
 			sqlType:   c.sqlType,
-			filled:    r.file.FillOf(c.Column) != nil && !c.writtenByNodes, // what nodes write has a value from the start
+			filled:    r.file.FillOf(c.Column) != nil && c.source == fromPostgres, // what nodes write has a value from the start
 			generated: schemafile.Generated(c.Column) != nil,
 		})
 	}
@@ -69,16 +71,13 @@ func (r *review) inputsOutsideFile(ctx context.Context) (inputs []input) {
 		FROM pg_attribute WHERE attrelid = to_regclass(quote_ident(current_schema()) || '.prices') AND attnum > 0 AND NOT attisdropped`
 	fields := func(in *input) []any { return []any{&in.name, &in.sqlType, &in.generated, &in.filled} }
 	inputs, r.err = sqldb.Collect(ctx, r.tx, fields, query, schemafile.FillPrefix(r.file.Prices))
-	return slices.DeleteFunc(inputs, func(in input) bool {
-		_, inFile := r.file.Prices.Column(in.name)
-		return inFile
-	})
+	return slices.DeleteFunc(inputs, func(in input) bool { return r.isInFile(in.name) })
 }
 
-// firstOrderProblem describes the first input that a column's fill uses too early. It returns "" if there is none.
-func (r *review) firstOrderProblem(ctx context.Context, c column, f formula, inputs []input) string {
+// firstOrderProblem describes the first input that a fill uses too early. It returns "" if there is none.
+func (r *review) firstOrderProblem(ctx context.Context, f formula, inputs []input) string {
 	for _, in := range inputs {
-		if problem := orderProblem(c.Name, in); problem != "" && r.uses(ctx, f, inputs, in) {
+		if problem := orderProblem(f.Name, in); problem != "" && r.uses(ctx, f, inputs, in) {
 			return problem
 		}
 	}
@@ -117,10 +116,10 @@ func (r *review) uses(ctx context.Context, f formula, inputs []input, candidate 
 
 // hasFallback reports whether a fill is known to store the right value although one of its inputs is still null. It
 // evaluates the fill again on the finished samples, where every input has its value, and compares the two results.
-func (r *review) hasFallback(ctx context.Context, c column, f formula) bool {
+func (r *review) hasFallback(ctx context.Context, f formula) bool {
 	// Some types, such as json, have no equality operator, but all convert to jsonb. Prices with many decimals are left
 	// out, because the input's type may round them, and a fallback isn't wrong for being more precise.
 	statement := fmt.Sprintf(`SELECT bool_and(to_jsonb(%s) IS NOT DISTINCT FROM to_jsonb(%s)) FROM %s
-		WHERE greatest(min_scale(lowest), min_scale(highest)) <= 4`, c.sqlName, f.cast(c), r.rowsSoFar(r.validSamples(), f.rowName()))
-	return r.query(ctx, statement, c.Name, f.fileSQL).outcome == isTrue
+		WHERE greatest(min_scale(lowest), min_scale(highest)) <= 4`, f.sqlName, f.cast(), r.rowsSoFar(r.validSamples(), f.rowName()))
+	return r.query(ctx, statement, f.Name, f.fileSQL).outcome == isTrue
 }

@@ -1,4 +1,5 @@
 // Package review finds the edits to the prices table in schema.hcl that would alter, lose or duplicate the nodes' rows.
+// It may use the parsed file and read-only queries, but changes nothing.
 //
 // Postgres accepts many such edits, and the damage shows only when a node inserts a price. For example, the owner adds
 // a column with this fill:
@@ -21,12 +22,14 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"strings"
+	"slices"
 
 	"ariga.io/atlas/sql/postgres"
 
 	"github.com/gossip-price/gossip-price/migrations/columns"
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
+
+	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
 // Severity says whether migrate may create an object.
@@ -51,7 +54,8 @@ type review struct {
 	tx   *sql.Tx
 	file *schemafile.File
 
-	// steps turn a row that a node sends into the row that Postgres stores. checkColumns builds them.
+	columns []column // those of the file
+	// steps turn a row that a node sends into the row that Postgres stores. simulateInsert builds them.
 	steps []step
 	// unsampled lists the columns for which the samples have no value. SQL that uses one of them can't be tested.
 	unsampled []string
@@ -66,7 +70,9 @@ func Prices(ctx context.Context, tx *sql.Tx, file *schemafile.File) ([]Problem, 
 	r.markColumnsOutsideFile(ctx)
 	r.checkTable()
 	if r.canQuerySamples(ctx) {
-		r.checkColumns(ctx)
+		r.simulateInsert(ctx)
+		r.checkFillOrder(ctx)
+		r.checkCreatedTime(ctx)
 		r.checkConstraints(ctx)
 		r.checkKeys(ctx)
 	}
@@ -79,23 +85,22 @@ func Prices(ctx context.Context, tx *sql.Tx, file *schemafile.File) ([]Problem, 
 // markColumnsOutsideFile marks the columns that only the database has as unsampled. The owner added them with SQL or
 // removed them from the file, and the file's expressions may still use them.
 func (r *review) markColumnsOutsideFile(ctx context.Context) {
-	const storedColumns = `SELECT string_agg(attname, E'\n') FROM pg_attribute
+	const query = `SELECT attname FROM pg_attribute
 		WHERE attrelid = to_regclass(quote_ident(current_schema()) || '.prices') AND attnum > 0`
-	var stored sql.NullString
-	r.err = r.tx.QueryRowContext(ctx, storedColumns).Scan(&stored)
-	for name := range strings.Lines(stored.String) {
-		name = strings.TrimSuffix(name, "\n")
-		if _, inFile := r.file.Prices.Column(name); !inFile {
-			r.unsampled = append(r.unsampled, name)
-		}
-	}
+	stored, err := sqldb.Strings(ctx, r.tx, query)
+	r.unsampled, r.err = slices.DeleteFunc(stored, r.isInFile), err
+}
+
+func (r *review) isInFile(column string) bool {
+	_, found := r.file.Prices.Column(column)
+	return found
 }
 
 // checkTable checks that the file has everything that nodes use.
 func (r *review) checkTable() {
 	prices := r.file.Prices
 	for _, used := range columns.All().Columns {
-		if _, found := prices.Column(used.Name); !found {
+		if !r.isInFile(used.Name) {
 			r.report(Harmful, prices, "has no column %s, which nodes need; restore it, and create a view if you want other columns",
 				used.Name)
 			r.unsampled = append(r.unsampled, used.Name)

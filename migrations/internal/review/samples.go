@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -80,33 +78,3 @@ const nodeRows = `SELECT '0x' || repeat(md5(concat(network, pair, age)), 2) AS i
 FROM (%s) samples (network, pair, price, below, above, members, age), LATERAL (
 	SELECT date_trunc('minute', now()) - age * interval '1 second', date_trunc('minute', now())
 ) times (round_time, signed)`
-
-// step is one stage of the simulated insert, such as a fill. It selects from the rows of the stage before it.
-type step struct {
-	selectList string // the value of every column after this stage
-	rowName    string // the name by which selectList can refer to the row
-}
-
-// sampleRows returns a subquery for the samples, as nodes send them and the given steps then change them.
-func sampleRows(samples string, steps ...step) string {
-	query := fmt.Sprintf(nodeRows, samples)
-	for _, s := range steps {
-		query = "SELECT " + s.selectList + " FROM (" + query + ") " + s.rowName
-	}
-	return "(" + query + ")"
-}
-
-// rowsSoFar returns a FROM item with the given name, for the samples after the steps so far. It leaves out the unsampled
-// columns, so that Postgres tells whether SQL uses one. The text can't tell: round(price) doesn't use a column named round.
-func (r *review) rowsSoFar(samples, name string) string {
-	var sampled []string
-	for _, c := range r.file.Prices.Columns {
-		if !slices.Contains(r.unsampled, c.Name) {
-			sampled = append(sampled, pgx.Identifier{c.Name}.Sanitize())
-		}
-	}
-	return "(SELECT " + strings.Join(sampled, ", ") + " FROM " + sampleRows(samples, r.steps...) + " prices) " + name
-}
-
-// storedRows returns a FROM item named prices, with the valid samples after the steps so far.
-func (r *review) storedRows() string { return r.rowsSoFar(r.validSamples(), "prices") }
