@@ -76,7 +76,8 @@ func (m *migration) addComments(ctx context.Context) {
 	for _, wanted := range m.comments {
 		var stored string
 		var isOwner bool
-		m.scan(ctx, "read comment on "+wanted.object(), []any{&stored, &isOwner}, readComment, wanted.relation, wanted.column)
+		m.scan(ctx, "read comment on "+wanted.object(), []any{&stored, &isOwner},
+			readComment, wanted.relation, wanted.column)
 		statement := commentSQL(wanted.object(), wanted.text)
 		switch {
 		case stored == wanted.text, stored != "" && slices.Contains(shippedComments, wanted.text):

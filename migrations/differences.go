@@ -142,7 +142,8 @@ func (m *migration) keepUnalterable(stored, wanted *schema.Table) {
 		case old == nil: // dropping it would lose its values
 			m.warn("column %s of table %s can't become a generated column; give it a new name in schema.hcl", to.Name, wanted.Name)
 		default:
-			m.warnIgnored("column "+to.Name+" of table "+wanted.Name, "ALTER TABLE "+qualified(wanted)+" DROP COLUMN "+quote(to.Name))
+			m.warnIgnored("column "+to.Name+" of table "+wanted.Name,
+				"ALTER TABLE "+qualified(wanted)+" DROP COLUMN "+quote(to.Name))
 		}
 		to.Attrs, to.Default = from.Attrs, from.Default
 	}
@@ -232,7 +233,8 @@ func (m *migration) checkRepeatable(ctx context.Context, text []byte) {
 	m.do("nothing was changed, because the next migration would fail; correct schema.hcl", func() error {
 		next := migration{tx: m.tx, dry: true}
 		next.file, next.err = readSchema(text)
-		if next.migrateSchema(ctx); len(next.ran) > 0 {
+		next.migrateSchema(ctx)
+		if len(next.ran) > 0 {
 			next.failf("it would repeat %s", strings.Join(next.ran, "; "))
 		}
 		return next.err

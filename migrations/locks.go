@@ -30,8 +30,8 @@ const (
 	tryPause = 3500 * time.Millisecond
 )
 
-// beginLocked starts a transaction that holds the migration lock. It waits for the lock outside of any transaction, because
-// the other migration's concurrent index build would wait for that transaction in turn.
+// beginLocked starts a transaction that holds the migration lock. It waits for the lock outside of any transaction,
+// because the other migration's concurrent index build would wait for that transaction in turn.
 func beginLocked(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
 	for deadline := time.Now().Add(lockTimeout); time.Now().Before(deadline); global.Wait(ctx, lockRetry) {
 		// At a stricter isolation level, the transaction would see the tables as they were before it got its locks.
@@ -75,8 +75,9 @@ func retryOnLock(try func(wait time.Duration) error, pause func(), holders func(
 	return explainLockTimeout(err)
 }
 
-// displaceAutovacuumSQL returns the SQL that makes autovacuum leave the file's tables until the transaction ends. It returns
-// "" if autovacuum isn't at work on them, if it would yield to a brief wait anyway, or if the server hides its sessions.
+// displaceAutovacuumSQL returns the SQL that makes autovacuum leave the file's tables until the transaction ends.
+// It returns "" if autovacuum isn't at work on them, if it would yield to a brief wait anyway, or if the server hides
+// its sessions.
 //
 // Autovacuum yields only to a statement that has waited for deadlock_timeout, which a server may have raised. The SQL
 // waits that long, but only for autovacuum's own kind of lock, which holds up neither reads nor inserts. atLeast is the

@@ -134,7 +134,8 @@ func (m *migration) execute(ctx context.Context, db schema.ExecQuerier, statemen
 // attempt runs a step that the server may reject. It then undoes the step, so that the migration can continue, and
 // returns the server's error.
 func (m *migration) attempt(ctx context.Context, step func()) (failure *pgconn.PgError) {
-	if m.send(ctx, "create savepoint", "SAVEPOINT attempt"); m.err != nil {
+	m.send(ctx, "create savepoint", "SAVEPOINT attempt")
+	if m.err != nil {
 		return nil
 	}
 	step()

@@ -157,7 +157,8 @@ func (m *migration) tryStep(ctx context.Context, displace string, work func(cont
 	if m.committed {
 		m.begin(ctx, displace, stepLockTimeout, stepTimeout)
 		defer m.rollBack()
-		if work(ctx); m.err == nil {
+		work(ctx)
+		if m.err == nil {
 			m.err = m.tx.Commit()
 		}
 	} else if failure := m.attempt(ctx, func() { work(ctx) }); failure != nil {

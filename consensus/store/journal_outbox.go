@@ -255,7 +255,8 @@ func (j *Journal) PendingSince(ctx context.Context) (time.Time, error) {
 	const query = "SELECT min(round) FROM certificates WHERE waiting > 0 AND waiting > refused"
 	return queryJournal(ctx, j, callLimit, "find pending prices in", func(t *transaction) time.Time {
 		var round sql.Null[consensus.Round]
-		if t.scan([]any{&round}, query); !round.Valid {
+		t.scan([]any{&round}, query)
+		if !round.Valid {
 			return time.Time{}
 		}
 		return round.V.Start()

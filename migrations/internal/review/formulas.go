@@ -128,8 +128,11 @@ var (
 )
 
 // checkQuotes looks for a default without sql(".."), which turns a function call into a constant. It returns whether
-// the default is worth evaluating.
+// the formula is worth evaluating.
 func (r *review) checkQuotes(f formula) (usable bool) {
+	if f.kind != defaultKind {
+		return true
+	}
 	if _, isTime := f.Type.Type.(*schema.TimeType); isTime && relativeTime.MatchString(f.fileSQL) {
 		r.report(Harmful, f.Column, `would give every row the time of the migration; write default = sql("now()")`)
 		return false

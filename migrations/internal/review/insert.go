@@ -46,7 +46,7 @@ func (r *review) startInsert(ctx context.Context) {
 		switch typeIsUsable := r.checkType(ctx, c); {
 		case c.source == fromEveryNode && typeIsUsable:
 			values = append(values, c.sqlName+"::"+c.sqlType+" AS "+c.sqlName)
-		case c.source == fromEveryNode: // keep the nodes' type, so that the formulas that use the column can still be tested
+		case c.source == fromEveryNode: // with the nodes' type, the formulas that use the column can still be tested
 			values = append(values, c.sqlName)
 		case c.source == fromPostgres && typeIsUsable && c.identity() == nil: // a formula may replace the null
 			values = append(values, "NULL::"+c.sqlType+" AS "+c.sqlName)
@@ -63,8 +63,7 @@ func (r *review) applyFormula(ctx context.Context, f formula) {
 		r.checkFormula(ctx, f)
 		return
 	}
-	isTestable := (f.kind != defaultKind || r.checkQuotes(f)) && r.isSampled(f.column)
-	if !isTestable || !r.checkFormula(ctx, f) {
+	if works := r.checkQuotes(f) && r.isSampled(f.column) && r.checkFormula(ctx, f); !works {
 		r.unsampled = append(r.unsampled, f.Name)
 		return
 	}
@@ -97,7 +96,8 @@ func sampleRows(samples string, steps ...step) string {
 // rowsSoFar returns a FROM item with the given name, for the samples after the steps so far. It leaves out the unsampled
 // columns, so that Postgres tells whether SQL uses one. The text can't tell: round(price) doesn't use a column named round.
 func (r *review) rowsSoFar(samples, name string) string {
-	return "(SELECT " + strings.Join(r.sampledNames(), ", ") + " FROM " + sampleRows(samples, r.steps...) + " prices) " + name
+	sampled := strings.Join(r.sampledNames(), ", ")
+	return "(SELECT " + sampled + " FROM " + sampleRows(samples, r.steps...) + " prices) " + name
 }
 
 // storedRows returns a FROM item named prices, with the valid samples after the steps so far.

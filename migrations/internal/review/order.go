@@ -49,12 +49,13 @@ func (r *review) checkFillOrder(ctx context.Context) {
 	}
 }
 
+// inputsInFile returns the columns of the file. What nodes write has a value from the start, even if it has a fill.
 func (r *review) inputsInFile() (inputs []input) {
 	for _, c := range r.columns {
 		inputs = append(inputs, input{
 			name:      c.Name,
 			sqlType:   c.sqlType,
-			filled:    r.file.FillOf(c.Column) != nil && c.source == fromPostgres, // what nodes write has a value from the start
+			filled:    r.file.FillOf(c.Column) != nil && c.source == fromPostgres,
 			generated: schemafile.Generated(c.Column) != nil,
 		})
 	}
