@@ -14,16 +14,20 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/api/dashboard"
+	"github.com/gossip-price/gossip-price/node/api/metrics"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/environment"
+	"github.com/gossip-price/gossip-price/node/link"
+	"github.com/gossip-price/gossip-price/node/monitor"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // Bootstrap is a bootstrap node: a DHT server that gossip nodes use to discover each other. It doesn't fetch,
 // sign or store prices.
 type Bootstrap struct {
-	environment
-	link    *link
-	monitor *monitor
+	env     environment.Env
+	link    *link.Link
+	monitor *monitor.Monitor
 	opened  *closer
 
 	// The health checks and the status page read from the whole node, so they are created last.
@@ -40,15 +44,18 @@ func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 	if err != nil {
 		return nil, errors.Join(err, opened.closeAll())
 	}
-	link, err := joinNetwork(env, parts, opened, gossip.Config{})
+	joined, err := joinNetwork(env, parts, opened, gossip.Config{})
 	if err != nil {
 		return nil, errors.Join(err, opened.closeAll())
 	}
 	// A bootstrap node receives no status heartbeats, so with a roster it would report every member as offline.
 	withoutRoster := members.New(consensus.Policy{Network: cfg.Network}, env.Address())
-	countPeers := func(s *health.Snapshot) { s.Peers = len(link.network.Peers()) }
-	monitor := newMonitor(env, link, withoutRoster, countPeers, parts.Metrics)
-	b := &Bootstrap{environment: env, link: link, monitor: monitor, Board: monitor.Board, opened: opened}
+	b := &Bootstrap{env: env, link: joined, opened: opened}
+	b.monitor = monitor.New(env, joined, withoutRoster, func(s *health.Snapshot) { s.Peers = len(joined.Network.Peers()) })
+	b.Board = b.monitor.Board
+	if parts.Metrics != nil {
+		parts.Metrics.MustRegister(metrics.CheckCollector(b.Board))
+	}
 	b.page = dashboard.NewBootstrap(b, parts.Version, b.describe)
 	return b, nil
 }
@@ -57,7 +64,7 @@ func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 func (b *Bootstrap) describe() []string {
 	return []string{
 		"Gossip nodes use this bootstrap node to discover each other. It doesn't fetch, sign or store prices.",
-		fmt.Sprintf("Connected peers: %d. Peer ID: %s", len(b.link.network.Peers()), b.link.host.ID()),
+		fmt.Sprintf("Connected peers: %d. Peer ID: %s", len(b.link.Network.Peers()), b.link.Host.ID()),
 		"For prices and members, open a gossip node's status page.",
 	}
 }
@@ -66,15 +73,15 @@ func (b *Bootstrap) describe() []string {
 func (b *Bootstrap) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	running.Go(func() { b.monitor.Run(ctx, func([]health.Check) {}) })
-	running.Go(func() { b.watchRoster(ctx, b.link.network.Search) })
-	err := b.link.network.Run(ctx)
+	running.Go(func() { b.env.WatchRoster(ctx, b.link.Network.Search) })
+	err := b.link.Network.Run(ctx)
 	running.Wait()
-	b.log.Info("bootstrap node stopped")
+	b.env.Log.Info("bootstrap node stopped")
 	return errors.Join(err, b.opened.closeAll())
 }
 
 // Host returns the node's libp2p host.
-func (b *Bootstrap) Host() host.Host { return b.link.host }
+func (b *Bootstrap) Host() host.Host { return b.link.Host }
 
 // Page returns the status page's handler.
 func (b *Bootstrap) Page() http.Handler { return b.page }

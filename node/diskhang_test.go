@@ -9,6 +9,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/test/skip"
+	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
 // A node whose disk hangs attests nothing, announces nothing and is not ready. Once the disk responds, the node
@@ -20,7 +21,7 @@ func TestNodeStopsAttestingWhileDiskHangs(t *testing.T) { //nolint:paralleltest 
 		other := s.Nodes[1]
 		s.StartAll()
 		pass(time.Minute)
-		free := stuck.HangDisk()
+		free := storetest.HangDisk(stuck.Journal)
 		defer free()
 		for range 6 {
 			s.NextRound()

@@ -1,5 +1,8 @@
-// Package node runs a gossip-price node inside your program, for example to sign prices that only your program knows.
-// To read prices from a node that runs elsewhere, use [github.com/gossip-price/gossip-price/node/client] instead.
+// Package node assembles a gossip-price node from its stages, and runs their goroutines. It may use every stage, and
+// none of them uses it.
+//
+// Use it to run a node inside your program, for example to sign prices that only your program knows. To read prices
+// from a node that runs elsewhere, use [github.com/gossip-price/gossip-price/node/client] instead.
 //
 // [Serve] runs a node and its HTTP API until ctx is canceled. It takes the settings from [config.Load] or
 // [config.Parse], and its dependencies as [Parts]:
@@ -31,8 +34,6 @@
 //
 // # Inside a node
 //
-// A price flows through four components: the observer fetches it, the signer collects a quorum, the keeper
-// writes the certificate to the journal, and the writer (in consensus/store/writer) stores the row in the database.
-// docs/internals/architecture.md has a diagram of these and the other components.
+// docs/internals/architecture.md has a diagram of the stages.
 // Rule numbers refer to docs/internals/protocol.md.
 package node

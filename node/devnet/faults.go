@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
+	"github.com/gossip-price/gossip-price/node/fetch"
 )
 
 // checkFaults rejects faults that are invalid, would have no effect, or would take the status page down.
@@ -82,7 +83,7 @@ func (d *devnet) startNode(
 	ctx context.Context, g *errgroup.Group, cfg config.Config, parts node.Parts, fault source.Fault,
 ) (*node.Node, error) {
 	if fault.Lie != 0 {
-		market := node.Market(cfg, parts.Now, nil)
+		market := fetch.Market(cfg, parts.Now, nil)
 		context.AfterFunc(ctx, market.Close)
 		parts.Source = skewedSource{market, fault.Lie, d.faultsAt}
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
+	"github.com/gossip-price/gossip-price/node/link"
 )
 
 // checkNetwork opens the node's ports and connects to the bootstrap nodes.
@@ -41,7 +42,7 @@ func (e *examination) checkNetwork(ctx context.Context) []health.Check {
 	// Members may serve as each other's bootstrap nodes, with one list for all.
 	isSelf := func(info peer.AddrInfo) bool { return info.ID.MatchesPrivateKey(identity) }
 	policy := node.Policy(e.cfg)
-	others := slices.DeleteFunc(node.BootstrapNodes(e.cfg.BootstrapAddr, policy, e.now()), isSelf)
+	others := slices.DeleteFunc(link.BootstrapNodes(e.cfg.BootstrapAddr, policy, e.now()), isSelf)
 	if e.cfg.Bootstrap || len(e.cfg.BootstrapAddr) == 0 {
 		return append(ports, checkAnnounced(own, nil)...)
 	}
@@ -51,7 +52,7 @@ func (e *examination) checkNetwork(ctx context.Context) []health.Check {
 	h, err := gossip.NewHost(gossip.HostConfig{ // needs no port
 		Key:         identity,
 		NetworkKey:  e.cfg.NetworkKey,
-		AllowPublic: node.AllowPublic(e.cfg),
+		AllowPublic: link.AllowPublic(e.cfg),
 	})
 	if err != nil {
 		return append(ports, failed("bootstrap", err)...)

@@ -18,6 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/fetch"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/offline"
 	"github.com/gossip-price/gossip-price/node/status/history"
@@ -30,7 +31,7 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 		check := health.JudgeOne("price", health.Snapshot{Now: e.now(), Policy: policy, Self: self})
 		return append([]health.Check{check}, notTried("live_prices", "this node is not a member")...)
 	}
-	market := node.Market(e.cfg, e.now, nil)
+	market := fetch.Market(e.cfg, e.now, nil)
 	defer market.Close()
 	var quotes []price.Quote
 	err := market.Fetch(ctx, e.cfg.Pairs, func(q price.Quote) { quotes = append(quotes, q) })
@@ -204,7 +205,7 @@ func suggest(ctx context.Context, market *source.Market, quotes []price.Quote) s
 // status code. That is coarse, but it catches a clock that is too far off for a node to work.
 func (e *examination) checkClock(ctx context.Context) []health.Check {
 	const coarse = 2 * time.Second // Date has one-second resolution, and the response takes time
-	address := node.Market(e.cfg, e.now, nil).Address()
+	address := fetch.Market(e.cfg, e.now, nil).Address()
 	if address == "" {
 		return notTried("clock", "no exchange is configured to compare with")
 	}

@@ -32,7 +32,7 @@ func checkDataDir(dataDir string) []health.Check {
 		disk := health.JudgeOne("disk", health.Snapshot{Machine: health.Machine{FreeErr: err}})
 		return append(failed("data_folder", err), disk)
 	}
-	free, err := health.FreeSpace(dir)
+	free, err := global.FreeSpace(dir)
 	disk := health.JudgeOne("disk", health.Snapshot{Machine: health.Machine{Free: free, FreeErr: err}})
 	return append(passed("data_folder", "%s is writable", dir), disk)
 }
@@ -89,7 +89,7 @@ func checkEmbeddedStore(ctx context.Context, file string) []health.Check {
 // error if this process can't write there.
 func nearestWritable(dir string) (found string, err error) {
 	for {
-		err := health.CheckWritable(dir)
+		err := global.CheckWritable(dir)
 		parent := filepath.Dir(dir)
 		if !errors.Is(err, fs.ErrNotExist) || parent == dir {
 			return dir, err

@@ -25,7 +25,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
-	"github.com/gossip-price/gossip-price/node"
+	"github.com/gossip-price/gossip-price/node/fetch"
 )
 
 const recipesFile = "docs/examples/feeds.yaml"
@@ -183,7 +183,7 @@ func startRecipe(t *testing.T, r recipe, lag time.Duration) *provider {
 	if err := cfg.ReadFeeds(path); err != nil {
 		t.Fatal(err)
 	}
-	p.market = node.Market(cfg, p.now, nil)
+	p.market = fetch.Market(cfg, p.now, nil)
 	t.Cleanup(p.market.Close)
 	return p
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node"
+	"github.com/gossip-price/gossip-price/node/fetch"
 	"github.com/gossip-price/gossip-price/test/message"
 )
 
@@ -39,7 +39,7 @@ pairs:
 	u.check(err)
 	cfg.Pairs = []price.Pair{pair}
 	u.check(cfg.ReadFeeds(path))
-	market := node.Market(cfg, time.Now, nil)
+	market := fetch.Market(cfg, time.Now, nil)
 	defer market.Close()
 	var result price.SourcePrice
 	_ = market.Fetch(u.t.Context(), cfg.Pairs, func(q price.Quote) { result = q.Sources[0] }) // result has the error too

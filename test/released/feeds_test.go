@@ -18,7 +18,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node"
+	"github.com/gossip-price/gossip-price/node/fetch"
 )
 
 // serveFeeds mocks the sources in the recorded feeds files, except the preset's, and returns its URL. It responds only
@@ -206,7 +206,7 @@ func TestHaltBecomesFailureAfterMaxHalt(t *testing.T) {
 		}
 		for pair, limit := range map[price.Pair]time.Duration{"FLAG-USD": 3 * 24 * time.Hour, "EUR-USD": 5 * 24 * time.Hour} {
 			for _, age := range []time.Duration{limit - time.Hour, limit + time.Hour} {
-				market := node.Market(cfg, time.Now, nil)
+				market := fetch.Market(cfg, time.Now, nil)
 				market.LastSigned = func(price.Pair) time.Time { return time.Now().Add(-age) }
 				err := market.Fetch(t.Context(), []price.Pair{pair}, func(price.Quote) {})
 				market.Close()

@@ -23,6 +23,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
+	"github.com/gossip-price/gossip-price/node/fetch"
 )
 
 // Node is a simulated member. Its key, data directory and events are kept across restarts.
@@ -92,7 +93,7 @@ func (n *Node) Start() {
 		parts.Source = nil
 	}
 	if w.Exchanges != nil {
-		c := node.Market(settings, n.Now, nil).Config
+		c := fetch.Market(settings, n.Now, nil).Config
 		c.Transport = w.Exchanges
 		parts.Source = source.New(c)
 	}

@@ -67,7 +67,7 @@ func CheckCollector(board *health.Board) prometheus.Collector {
 
 // Watch registers the metrics that are computed at scrape time. Call it once, when the node is assembled.
 func (m *Metrics) Watch(board *health.Board, network *gossip.Network) {
-	m.registerer.MustRegister(collectorFunc(func(s scrape) {
+	m.registerer.MustRegister(CheckCollector(board), collectorFunc(func(s scrape) {
 		m.readLastRounds(s)
 		m.readMissedRounds(s)
 		m.readStart(s)

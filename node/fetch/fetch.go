@@ -1,0 +1,151 @@
+// Package fetch gets the prices for one attempt from a node's source. It may use global/source and the settings, and
+// knows nothing of signing or of other nodes.
+package fetch
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/global/source"
+)
+
+// Source provides prices. node.Source has its contract.
+type Source interface {
+	Fetch(ctx context.Context, pairs []price.Pair, found func(price.Quote)) error
+}
+
+// Market returns a Source that queries the configured sources. asked is passed on as source.Config.Asked.
+func Market(
+	cfg config.Config, now func() time.Time, asked func(source string, answers int, err error),
+) *source.Market {
+	return source.New(source.Config{
+		Pairs:           cfg.Pairs,
+		Sources:         cfg.Sources,
+		Rule:            cfg.PriceRule,
+		Minimum:         cfg.MinimumSources,
+		MaxDeviation:    cfg.MaxDeviation,
+		MedianTolerance: cfg.MedianTolerance,
+		URL:             cfg.PriceURL,
+		Now:             now,
+		Asked:           asked,
+		ClockSkew:       cfg.ClockSkew,
+		Interval:        cfg.FetchPriceInterval,
+		Feeds:           cfg.Feeds,
+	})
+}
+
+// Result is the result of one call to Source.Fetch.
+type Result struct {
+	Attempt   consensus.Attempt
+	Pairs     []price.Pair  // the requested pairs, ascending
+	Tested    []price.Pair  // those that were only tested, ascending
+	Old       []price.Pair  // the tested pairs that pass although their response is older than max_age, ascending
+	Responses []price.Quote // with or without a price; usually ascending
+	Quotes    []price.Quote // the responses that have a price
+	Took      time.Duration
+	Err       error
+}
+
+// ToPublish returns the prices that belong in the observation.
+func (f Result) ToPublish() []price.Quote {
+	if len(f.Tested) == 0 {
+		return f.Quotes
+	}
+	return slices.DeleteFunc(slices.Clone(f.Quotes), func(q price.Quote) bool { return hasPair(f.Tested, q.Pair) })
+}
+
+// Prices collects the source's responses until the deadline.
+func Prices(ctx context.Context, from Source, order Order, deadline time.Time) Result {
+	fetching, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	requested := order.requested()
+	responses := make([]price.Quote, 0, len(requested))
+	began := time.Now()
+	found := func(q price.Quote) { responses = append(responses, q) }
+	var old []price.Pair
+	var err error
+	if market, isMarket := from.(*source.Market); isMarket && (order.IsFirstRound || len(order.tested) > 0) {
+		old, err = market.FetchAtStartup(fetching, requested, order.tested, found)
+		slices.Sort(old)
+	} else {
+		err = from.Fetch(fetching, requested, found)
+	}
+	took := time.Since(began)
+	order.restoreAscending(responses)
+	return Result{
+		Attempt:   order.attempt,
+		Pairs:     order.pairs,
+		Tested:    order.tested,
+		Old:       old,
+		Responses: responses,
+		Quotes:    withPrices(responses),
+		Took:      took,
+		Err:       err,
+	}
+}
+
+// withPrices returns the responses that have a price.
+func withPrices(responses []price.Quote) []price.Quote {
+	noPrice := func(q price.Quote) bool { return q.Price.IsZero() }
+	if !slices.ContainsFunc(responses, noPrice) {
+		return responses
+	}
+	return slices.DeleteFunc(slices.Clone(responses), noPrice)
+}
+
+// Order is the order in which an attempt requests its pairs. It varies, so that no pair is always last
+// (rule 4.1).
+type Order struct {
+	attempt consensus.Attempt
+	pairs   []price.Pair // ascending
+	tested  []price.Pair // those that are only tested, ascending
+	indexes []int        // indexes into pairs, in request order
+
+	IsFirstRound bool // the node started in this round
+}
+
+// NewOrder returns the order for the pairs that need a price, and those that are only tested.
+func NewOrder(attempt consensus.Attempt, needed, tested []price.Pair) Order {
+	pairs := slices.Concat(needed, tested)
+	slices.Sort(pairs)
+	return Order{attempt: attempt, pairs: pairs, tested: tested, indexes: attempt.FetchOrder(pairs)}
+}
+
+func (o Order) requested() []price.Pair {
+	requested := make([]price.Pair, len(o.pairs))
+	for place, i := range o.indexes {
+		requested[place] = o.pairs[i]
+	}
+	return requested
+}
+
+// restoreAscending undoes the request order, if every pair has a response. Responses that arrived out of
+// request order stay unsorted. That is harmless, because later steps accept any order: sorted input only
+// saves 5% of a round's CPU time with 1,000 pairs.
+func (o Order) restoreAscending(responses []price.Quote) {
+	if len(responses) != len(o.indexes) {
+		return
+	}
+	goal := slices.Clone(o.indexes)
+	for i := range responses {
+		for goal[i] != i { // each swap moves one response to its final position
+			k := goal[i]
+			responses[i], responses[k] = responses[k], responses[i]
+			goal[i], goal[k] = goal[k], goal[i]
+		}
+	}
+}
+
+func hasPair(ascending []price.Pair, pair price.Pair) bool {
+	_, found := slices.BinarySearch(ascending, pair)
+	return found
+}
+
+// Without returns the pairs that aren't in an ascending list.
+func Without(pairs, ascending []price.Pair) []price.Pair {
+	return slices.DeleteFunc(slices.Clone(pairs), func(pair price.Pair) bool { return hasPair(ascending, pair) })
+}

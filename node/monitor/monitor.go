@@ -1,0 +1,99 @@
+// Package monitor collects the facts about a running node, has package health judge them, and logs what changes. It may
+// read from every earlier stage, but never waits for a disk or a peer while it takes a snapshot.
+package monitor
+
+import (
+	"context"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/environment"
+	"github.com/gossip-price/gossip-price/node/link"
+	"github.com/gossip-price/gossip-price/node/status/members"
+)
+
+// Monitor keeps a node's health report current. It is safe for concurrent use.
+type Monitor struct {
+	environment.Env
+	*health.Board
+	link    *link.Link
+	members *members.Members
+	disk    *diskProbe
+}
+
+// New creates the first report, and logs any warnings about the settings. complete adds the rest of the node's state
+// to each snapshot.
+func New(env environment.Env, l *link.Link, heard *members.Members, complete func(*health.Snapshot)) *Monitor {
+	m := &Monitor{Env: env, link: l, members: heard, disk: newDiskProbe(env.Config)}
+	m.Board = health.NewBoard(func() health.Snapshot {
+		s := m.snapshot()
+		complete(&s)
+		return s
+	})
+	m.Report()
+	for _, check := range health.FromSettingsAt(m.Now(), m.Policy, m.Address(), m.Config.Bootstrap) {
+		if check.State != health.OK {
+			m.Log.Warn("configuration warning", "check", check.Name, "detail", check.Detail, "remedy", check.Remedy)
+		}
+	}
+	return m
+}
+
+// Run has the node judged periodically until ctx is canceled, even if there are no requests, and logs what changes.
+// It passes the failing checks to report each time.
+func (m *Monitor) Run(ctx context.Context, report func(failing []health.Check)) {
+	m.disk.start(ctx)
+	readiness, problems := readinessLog{log: m.Log, lastReady: time.Now()}, problemLog{log: m.Log}
+	var problemsDue time.Time // once per status interval, so that a flapping problem can't flood the log
+	for global.Wait(ctx, global.UntilTick(health.Period)) {
+		r := m.Report()
+		report(r.Failing())
+		readiness.logChanges(r.Failing())
+		if time.Now().After(problemsDue) {
+			problems.logChanges(r.Network.Problems)
+			problemsDue = time.Now().Add(r.Network.Interval - health.Period/2)
+		}
+	}
+}
+
+// Departure returns Report.Departure. Every request needs it, so a member doesn't wait for a report.
+func (m *Monitor) Departure() *health.Check {
+	if m.Policy.LeaveRound(m.Address(), m.Now()) == 0 {
+		return nil
+	}
+	return m.Report().Departure
+}
+
+// snapshot returns the facts that both kinds of node have.
+func (m *Monitor) snapshot() health.Snapshot {
+	now := m.Now()
+	return health.Snapshot{
+		Now:       now,
+		Policy:    m.Policy,
+		Self:      m.Address(),
+		Bootstrap: m.Config.Bootstrap,
+		Settle:    m.Config.SettlePeriod,
+		Flush:     m.Config.FlushInterval,
+		Network:   m.members.Network(now, m.link.Connected(), m.foreignPeers()...),
+		RosterErr: m.RosterErr(),
+		Machine:   m.disk.lastResult(),
+	}
+}
+
+// foreignPeers returns the peers with a different protocol version or network name that are worth reporting.
+func (m *Monitor) foreignPeers() (foreign []members.Foreign) {
+	for _, err := range m.link.Network.Foreign() {
+		if m.Policy.Open() && err.OtherNetwork() {
+			continue // anyone can connect to an open network, even by mistake
+		}
+		address := m.link.AddressOf(err.Peer)
+		foreign = append(foreign, members.Foreign{
+			Address:      address,
+			Protocol:     err.Version,
+			OtherNetwork: err.OtherNetwork(),
+			Text:         err.About(m.Policy.Members().Names().Label(address)),
+		})
+	}
+	return foreign
+}
