@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/node/internal/atomicfile"
 )
 
 // bookmark records how far a following mirror has read one source into one database. If its file is lost or
@@ -102,7 +102,7 @@ func (b *bookmark) save() error {
 	if err := os.MkdirAll(filepath.Dir(b.path), 0o700); err != nil {
 		return err
 	}
-	if err := global.ReplaceFile(b.path, ".new", data, 0o600); err != nil {
+	if err := atomicfile.Write(b.path, data, 0o600); err != nil {
 		return err
 	}
 	b.saved = data

@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/google/renameio/v2"
-
 	"github.com/gossip-price/gossip-price/node/internal/atomicfile"
 	"github.com/gossip-price/gossip-price/node/org/internal/textfile"
 )
@@ -98,11 +96,11 @@ func writeMounted(path, text string) error {
 	if err := os.Chmod(dir, mountedDirMode); err != nil { // override the umask
 		return err
 	}
-	return atomicfile.Write(path, []byte(text), mountedMode, renameio.IgnoreUmask())
+	return atomicfile.Write(path, []byte(text), mountedMode, atomicfile.IgnoreUmask)
 }
 
 // replaceFile replaces a file atomically, so that nodes never read a partial file. It keeps the file's permissions
 // regardless of the umask, because the nodes may run as a different user.
 func replaceFile(path string, content []byte) error {
-	return atomicfile.Write(path, content, 0o600, renameio.WithExistingPermissions())
+	return atomicfile.Write(path, content, 0o600, atomicfile.ExistingPermissions)
 }

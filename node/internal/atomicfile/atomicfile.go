@@ -1,5 +1,7 @@
+//go:build !windows
+
 // Package atomicfile replaces a file so that a reader finds either the old or the new content, even after a crash. It
-// may use only renameio, which doesn't support Windows, so package client must not import it.
+// may use only renameio.
 package atomicfile
 
 import (
@@ -7,6 +9,12 @@ import (
 	"path/filepath"
 
 	"github.com/google/renameio/v2"
+)
+
+// The options of Write.
+var (
+	IgnoreUmask         = renameio.IgnoreUmask()
+	ExistingPermissions = renameio.WithExistingPermissions()
 )
 
 // Write replaces a file. The new file belongs to the current user, and has the permissions perm (before the umask).
