@@ -193,7 +193,7 @@ func (e *examination) checkKey(context.Context) []health.Check {
 	}
 	path := cmp.Or(e.cfg.RemoteKey, e.cfg.KeyPath())
 	if e.cfg.KeyFile == "" && e.cfg.KeyPasswordFile == "" && errors.Is(e.keyErr, fs.ErrNotExist) {
-		if files, _ := fs.Glob(os.DirFS(e.cfg.DataDir), "*.db"); len(files) > 0 { // as in nodekey.Load
+		if nodekey.IsLost(e.cfg) {
 			return withAdvice(failed("key", fmt.Errorf("%s has data from an earlier run, but no key", e.cfg.DataDir)),
 				"", "Set GP_PRIVATEKEY, GP_KEYFILE or GP_REMOTEKEY as before, or use a new GP_DATADIR.")
 		}

@@ -25,7 +25,7 @@ func Load(ctx context.Context, cfg config.Config, log *slog.Logger) (signing.Key
 	if cfg.KeyFile != "" || cfg.KeyPasswordFile != "" {
 		return signing.OpenKey(ctx, cfg.KeyPath(), cfg.KeyPasswordFile)
 	}
-	if keyIsLost(cfg) { // a new key would change the node's identity
+	if IsLost(cfg) { // a new key would change the node's identity
 		return signing.Key{}, fmt.Errorf("load key: %s has data from an earlier run, but no key: "+
 			"set GP_PRIVATEKEY, GP_KEYFILE or GP_REMOTEKEY as before, or use a new GP_DATADIR", cfg.DataDir)
 	}
@@ -36,8 +36,8 @@ func Load(ctx context.Context, cfg config.Config, log *slog.Logger) (signing.Key
 	return key, err
 }
 
-// keyIsLost reports whether GP_DATADIR contains files from an earlier run, but no key.
-func keyIsLost(cfg config.Config) bool {
+// IsLost reports whether GP_DATADIR contains files from an earlier run, but no key.
+func IsLost(cfg config.Config) bool {
 	files, _ := fs.Glob(os.DirFS(cfg.DataDir), "*.db") // fails only for a bad pattern
 	_, err := os.Stat(cfg.KeyPath())
 	return len(files) > 0 && errors.Is(err, fs.ErrNotExist)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/history"
@@ -150,9 +151,9 @@ func readTraffic(s scrape, network *gossip.Network) {
 func readReadiness(s scrape, r *health.Report) {
 	s.gauge("peers", float64(r.Peers),
 		"Connected peers that subscribe to the gossip topics.")
-	s.gauge("roster_grace", oneIf(r.InRosterGrace),
+	s.gauge("roster_grace", global.OneIf(r.InRosterGrace),
 		"1 during the first hour after this node left the network or missed a roster change.")
-	s.gauge("ready", oneIf(len(r.Failing()) == 0),
+	s.gauge("ready", global.OneIf(len(r.Failing()) == 0),
 		"1 if no health check is failing. Unlike /readyz, it ignores that a member has left.")
 }
 
@@ -197,18 +198,11 @@ func (m *Metrics) readSources(s scrape, r *health.Report) {
 			"Relative distance of a source from the other sources' median in the last round, for its worst pair.")
 		of.gauge("source_bad_rounds", float64(max(state.Rounds, state.Delisted.Rounds)),
 			"Consecutive rounds in which a source returned no price, or an outlier, for a pair.")
-		of.gauge("source_frozen", oneIf(state.Frozen != ""),
+		of.gauge("source_frozen", global.OneIf(state.Frozen != ""),
 			"1 if one of a source's prices has not changed for at least an hour and at least six rounds.")
-		of.gauge("source_silent", oneIf(m.isSilent(name) && state.Rounds > 0), // Rounds ignores halted pairs
+		of.gauge("source_silent", global.OneIf(m.isSilent(name) && state.Rounds > 0), // Rounds ignores halted pairs
 			"1 if every request to a source failed in the last round in which it was queried.")
 	}
-}
-
-func oneIf(condition bool) float64 {
-	if condition {
-		return 1
-	}
-	return 0
 }
 
 func (m *Metrics) readMembers(s scrape, network health.Network) {
