@@ -70,6 +70,224 @@ linters:
               desc: use errors and fmt
             - pkg: math/rand$
               desc: use math/rand/v2, or crypto/rand for secrets
+        # The stages, in order. Each may import only what it lists, which always comes before it. docs/internals/architecture.md
+        # explains them. Tests may import anything, and so may cmd, test and the tools in the last rule.
+        shared:
+          files: ["${base-path}/global/*.go", "${base-path}/global/{price,input}/**", "!$test"]
+          list-mode: lax
+          deny: &others [{pkg: github.com/gossip-price/gossip-price/, desc: it is not among this stage's imports in .golangci.yml}]
+          allow: [
+            &global github.com/gossip-price/gossip-price/global$,
+            &price github.com/gossip-price/gossip-price/global/price,
+            &input github.com/gossip-price/gossip-price/global/input,
+          ]
+        source:
+          files: ["${base-path}/global/{source,internal,transport}/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input,
+            &source github.com/gossip-price/gossip-price/global/source,
+            &transport github.com/gossip-price/gossip-price/global/transport,
+            github.com/gossip-price/gossip-price/global/internal,
+          ]
+        gossip:
+          files: ["${base-path}/gossip/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input,
+            &gossip github.com/gossip-price/gossip-price/gossip,
+          ]
+        consensus:
+          files: ["${base-path}/consensus/*.go", "${base-path}/consensus/{audit,internal,roster,rows,signing,wire}/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input,
+            &engine github.com/gossip-price/gossip-price/consensus$,
+            &roster github.com/gossip-price/gossip-price/consensus/roster,
+            &signing github.com/gossip-price/gossip-price/consensus/signing,
+            &wire github.com/gossip-price/gossip-price/consensus/wire,
+            &rows github.com/gossip-price/gossip-price/consensus/rows,
+            github.com/gossip-price/gossip-price/consensus/internal,
+          ]
+        schema:
+          files: ["${base-path}/migrations/**", "${base-path}/deploy/contracts/*.go", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire,
+            &migrations github.com/gossip-price/gossip-price/migrations,
+          ]
+        store:
+          files: ["${base-path}/consensus/store/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *migrations,
+            &store github.com/gossip-price/gossip-price/consensus/store,
+          ]
+        config:
+          files: ["${base-path}/global/config/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *source,
+            github.com/gossip-price/gossip-price/global/internal,
+          ]
+        helpers:
+          files: ["${base-path}/node/internal/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *source,
+            &config github.com/gossip-price/gossip-price/global/config,
+            &helpers github.com/gossip-price/gossip-price/node/internal,
+          ]
+        client:
+          files: ["${base-path}/node/client/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire,
+            github.com/gossip-price/gossip-price/node/internal/nodehttp,
+          ]
+        key:
+          files: ["${base-path}/node/key/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *gossip, *config, *helpers,
+            &key github.com/gossip-price/gossip-price/node/key,
+          ]
+        repair:
+          files: ["${base-path}/node/repair/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *gossip, *store, *config, *helpers,
+            &repair github.com/gossip-price/gossip-price/node/repair,
+          ]
+        status:
+          files: ["${base-path}/node/status/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *helpers,
+            github.com/gossip-price/gossip-price/consensus/store/stagger,
+            &status github.com/gossip-price/gossip-price/node/status,
+          ]
+        health:
+          files: ["${base-path}/node/health/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [*global, *price, *input, *engine, *roster, *signing, *wire, *helpers, *status]
+        fetch:
+          files: ["${base-path}/node/fetch/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [*global, *price, *input, *engine, *roster, *signing, *wire, *source, *config, *helpers]
+        link:
+          files: ["${base-path}/node/link/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [*global, *price, *input, *engine, *roster, *signing, *wire, *gossip, *config, *helpers, *key]
+        keep:
+          files: ["${base-path}/node/keep/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [*global, *price, *input, *engine, *roster, *signing, *wire, *store, *helpers, *repair, *status]
+        heartbeat:
+          files: ["${base-path}/node/heartbeat/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *gossip, *store, *config, *helpers, *status,
+            &health github.com/gossip-price/gossip-price/node/health,
+            &link github.com/gossip-price/gossip-price/node/link,
+          ]
+        sign:
+          files: ["${base-path}/node/sign/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *gossip, *helpers, *key, *repair, *status,
+            *link,
+            &fetch github.com/gossip-price/gossip-price/node/fetch,
+            &keep github.com/gossip-price/gossip-price/node/keep,
+            &heartbeat github.com/gossip-price/gossip-price/node/heartbeat,
+          ]
+        monitor:
+          files: ["${base-path}/node/monitor/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *store, *config, *helpers, *key, *repair,
+            *status, *health, *fetch, *link, *keep,
+          ]
+        api:
+          files: ["${base-path}/node/api/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *source, *gossip, *store, *config, *helpers,
+            *status, *health,
+            &api github.com/gossip-price/gossip-price/node/api,
+          ]
+        query:
+          files: ["${base-path}/node/query/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *store, *helpers, *repair, *status, *keep,
+            *api,
+          ]
+        node:
+          files: ["${base-path}/node/*.go", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *source, *gossip, *store, *config, *helpers,
+            *key, *repair, *status, *health, *fetch, *link, *keep, *heartbeat, *api,
+            github.com/gossip-price/gossip-price/node/sign,
+            github.com/gossip-price/gossip-price/node/monitor,
+            github.com/gossip-price/gossip-price/node/query,
+          ]
+        consumers:
+          files: ["${base-path}/node/{relay,mirror,listing}/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *rows, *transport, *store, *config,
+            *helpers, *key, *status, *health, *api,
+            &contracts github.com/gossip-price/gossip-price/deploy/contracts$,
+            github.com/gossip-price/gossip-price/node/relay,
+          ]
+        org:
+          files: ["${base-path}/node/org/**", "!${base-path}/node/org/compose/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *config, *helpers, *key,
+            &org github.com/gossip-price/gossip-price/node/org,
+          ]
+        compose:
+          files: ["${base-path}/node/org/compose/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *migrations, *store, *config, *helpers,
+            *key,
+          ]
+        tools:
+          files: ["${base-path}/node/{doctor,devnet}/**", "${base-path}/deploy/contracts/demo/**", "!$test"]
+          deny:
+            - {pkg: github.com/gossip-price/gossip-price/test, desc: only tests may use it}
+        commands: # only they parse flags
+          files: ["!${base-path}/{cmd,test}/**"]
+          deny:
+            - {pkg: github.com/spf13/, desc: parse flags in cmd and pass the values in}
     errcheck:
       check-type-assertions: true
     forbidigo:
