@@ -7,6 +7,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
@@ -16,7 +17,7 @@ import (
 
 func TestAdmissionAcceptsFutureButNotFormerMembers(t *testing.T) {
 	t.Parallel()
-	env := environment.Env{Key: forge.Keys(t, 1)[0], Now: time.Now}
+	env := environment.Env{Policy: consensus.Policy{Interval: time.Minute}, Key: forge.Keys(t, 1)[0], Now: time.Now}
 	id, err := nodekey.PeerID(env.Key)
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +35,7 @@ func TestAdmissionAcceptsFutureButNotFormerMembers(t *testing.T) {
 
 func TestFormerMemberIsAdmittedOnlyIfNeededToBootstrap(t *testing.T) {
 	t.Parallel()
-	env := environment.Env{Key: forge.Keys(t, 1)[0], Now: time.Now}
+	env := environment.Env{Policy: consensus.Policy{Interval: time.Minute}, Key: forge.Keys(t, 1)[0], Now: time.Now}
 	var peers [3]peer.AddrInfo
 	var addresses [3]signing.Address
 	for i := range peers {
