@@ -68,8 +68,9 @@ func checkProblems(kinds ...Kind) func(*Report) result {
 func checkMembersHeard(r *Report) result {
 	n := &r.Network
 	v := checkProblems(Silent)(r)
-	if v.state != OK || r.Policy.Open() || n.Roster.Outvoted || !n.Roster.Left.IsZero() {
-		return v // members are free to leave, or this node's roster is not the network's
+	isOutdated := n.Roster.Outvoted || !n.Roster.Left.IsZero() || r.InRosterGrace // or is still catching up
+	if v.state != OK || r.Policy.Open() || isOutdated { // the members of an open network are free to leave
+		return v
 	}
 	var texts []string
 	for i := range n.Members {
