@@ -513,14 +513,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ if eq $labels.member "all" }}A member{{ else }}Member {{ $labels.member }}{{ end }} is offline
+            {{ if eq $labels.member "all" }}A member{{ else }}Member {{ $labels.member }}{{ end }}
+            is offline or silent
           description: >-
             Most nodes aren't receiving a member's status heartbeats, so the network tolerates fewer failures.
           action: >-
             Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_member_silent{job=%q,network=%q,member=%q})" $labels.job $labels.network
-            $labels.member | query }}{{ .Labels.instance }}{{ end }}` to see who is offline, and contact that
-            member's operator.
+            $labels.member | query }}{{ .Labels.instance }}{{ end }}` to see which member it is, and contact
+            its operator.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#membersilent
 
       # `for` is longer than the lookback window, so a single burst doesn't fire the alert.
