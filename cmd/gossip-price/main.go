@@ -1,10 +1,11 @@
-// Command gossip-price is a self-hosted price oracle. Independent nodes fetch a price from exchanges and
-// gossip signed observations. A quorum of them signs the median, which is stored in Postgres or SQLite.
+// Command gossip-price is a self-hosted price oracle, and this package owns its command tree, signals and exit codes.
+// It may use only the commands below it, and global.
+//
+// Independent nodes fetch a price from exchanges and gossip signed observations. A quorum of them signs the median,
+// which is stored in Postgres or SQLite.
 //
 // Without arguments, the binary runs a node. Its subcommands run a local demo network or a relay, read and
 // verify prices, and manage a network. Run "gossip-price --help" for the list.
-//
-// This package owns the command tree, signals and exit codes. It may use only the commands below it, and global.
 //
 // To read and verify prices in a Go program, start at [github.com/gossip-price/gossip-price/node/client].
 package main

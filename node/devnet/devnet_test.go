@@ -52,7 +52,7 @@ func (o *output) String() string {
 	return o.buf.String()
 }
 
-// wait blocks until the output contains text, as defined by hasFacts.
+// wait blocks until the output contains text, as defined by message.Mentions.
 func (o *output) wait(t *testing.T, text string) {
 	t.Helper()
 	deadline := time.After(30 * time.Second)

@@ -1,5 +1,6 @@
 // Package monitor collects the facts about a running node, has package health judge them, and logs what changes. It may
-// read from every earlier stage, but never waits for a disk or a peer while it takes a snapshot.
+// read the state of fetching, the engine, the link, storage and repair, but never waits for a disk or a peer while it
+// takes a snapshot.
 package monitor
 
 import (

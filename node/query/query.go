@@ -1,5 +1,5 @@
 // Package query finds a node's prices and rounds for the API, in memory, in the journal or in the database. It may read
-// from every earlier stage, and writes nothing.
+// from the engine, storage, repair and node/status, and use the API's types, but writes nothing.
 package query
 
 import (

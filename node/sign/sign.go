@@ -1,5 +1,6 @@
 // Package sign takes a node through each round: the observer gossips its prices, and the signer collects a quorum for
-// them. It may use the engine, the link and the stages around it, but never waits for a disk or a database.
+// them. It may use the engine, the link, fetching, the keeper, repair and the node's status, but the signer never waits
+// for a disk or a database.
 package sign
 
 import (

@@ -1,8 +1,9 @@
-// Package agreement decides which members agreed on a pair's price in an attempt.
+// Package agreement decides which members agreed on a pair's price in an attempt. It may use consensus and the roster,
+// but has no state, does no I/O and reads no clock.
 //
 // The consensus engine only needs to know whether a quorum agrees. An operator also needs to know who didn't, and why.
 // Checks, metrics, the API, commands and the status page all show the same [Verdict], so they can't contradict each
-// other. The package has no state and no clock, and it has no effect on what a node signs.
+// other. The package has no effect on what a node signs.
 //
 // For example, take four members, a quorum of 3, and prices that must be within 1% of the median:
 //

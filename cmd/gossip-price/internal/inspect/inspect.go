@@ -1,5 +1,5 @@
-// Package inspect implements the commands that report on a node's health: status, why, doctor and
-// healthcheck.
+// Package inspect implements the commands that report on a node's health: status, why, doctor and healthcheck. It
+// only parses flags and prints, and may use a node's API, package doctor and the types of their results.
 package inspect
 
 import (
