@@ -28,7 +28,7 @@ var lenient = jsonv2.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.Al
 
 // jsonReader feeds the input to a decoder. A decoder can't continue after invalid JSON, so it is reset for each value.
 type jsonReader struct {
-	lines   *lineReader
+	lines   *input.Lines
 	decoder jsontext.Decoder
 
 	line   string // the current line, trimmed
@@ -41,7 +41,7 @@ type jsonReader struct {
 }
 
 // readJSON reads JSON, starting at the current line. It returns io.EOF at the end of the input.
-func readJSON(lines *lineReader, out *parser) (err error) {
+func readJSON(lines *input.Lines, out *parser) (err error) {
 	r := &jsonReader{lines: lines}
 	for r.startLine(); err == nil; {
 		r.offset = len(r.line) - len(strings.TrimLeft(r.line[r.offset:], betweenValues))
@@ -55,7 +55,7 @@ func readJSON(lines *lineReader, out *parser) (err error) {
 }
 
 func (r *jsonReader) nextLine() error {
-	if err := r.lines.skipToContent(); err != nil {
+	if err := skipToContent(r.lines); err != nil {
 		return err
 	}
 	r.startLine()
@@ -63,7 +63,7 @@ func (r *jsonReader) nextLine() error {
 }
 
 func (r *jsonReader) startLine() {
-	text := r.lines.text
+	text := r.lines.Text
 	r.line = strings.TrimSuffix(input.Trim(text), "+") + "\n" // psql marks line breaks inside a value with +
 	r.offset = 0
 	r.indent = len(text) - len(strings.TrimLeft(text, "[ \t")) // json_agg aligns its rows after the "["
@@ -71,7 +71,7 @@ func (r *jsonReader) startLine() {
 
 // readValue queues the value at the current offset. If it is invalid, the fault covers all text up to the next row.
 func (r *jsonReader) readValue(out *parser) error {
-	r.firstLine, r.firstIndent, r.size = r.lines.number, r.indent, 0
+	r.firstLine, r.firstIndent, r.size = r.lines.Number, r.indent, 0
 	if r.line[r.offset] != '{' {
 		r.firstIndent = math.MaxInt // nothing is nested in stray text
 	}
@@ -100,7 +100,7 @@ func (r *jsonReader) Read(p []byte) (int, error) {
 			return 0, err
 		}
 	}
-	if r.offset == 0 && r.lines.number > r.firstLine && startsJSON(r.line) && r.indent <= r.firstIndent {
+	if r.offset == 0 && r.lines.Number > r.firstLine && startsJSON(r.line) && r.indent <= r.firstIndent {
 		return 0, io.EOF
 	}
 	if r.size > maxText {

@@ -92,7 +92,7 @@ func drawFields(t *rapid.T, row consensus.Row) fields {
 	f["round_time"] = drawTime(t, row.RoundTime)
 	f["observed_time"] = drawTime(t, row.ObservedTime)
 	for _, name := range []string{"sign_data", "proof"} {
-		f[name] = strings.ReplaceAll(f[name], `"`, oneOf(t, `"`, "'", ""))
+		f[name] = strings.ReplaceAll(f[name], `"`, oneOf(t, `"`, "'"))
 	}
 	return f
 }
@@ -164,7 +164,7 @@ func TestReadErrorNamesTheInvalidColumn(t *testing.T) {
 // If both this reader and the protocol's strict decoder accept a JSON row, they must agree on its contents.
 func FuzzRead(f *testing.F) {
 	f.Add(oneRow(f))
-	for _, name := range []string{"prices.csv", "psql-pretty.json", "pandas-split.json", "duckdb-json.csv"} {
+	for _, name := range []string{"prices.csv", "psql-pretty.json", "pandas-split.json", "pandas-repr.csv"} {
 		f.Add(fixture(f, "same/"+name))
 	}
 	f.Fuzz(func(t *testing.T, text string) {

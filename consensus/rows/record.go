@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -40,11 +41,11 @@ func (r record) decode(signData signDataCache) (consensus.Row, error) {
 	// The clones keep a row from holding on to a long line.
 	row := consensus.Row{Network: strings.Clone(r.value("network")), Pair: price.Pair(strings.Clone(r.value("pair")))}
 	err := cmp.Or(
-		decodeField(r, "id", &row.ID, hexOnly(signing.ParseDigest)),
+		decodeField(r, "id", &row.ID, signing.ParseDigest),
 		decodeField(r, "price", &row.Price, r.parsePrice),
 		decodeField(r, "round_time", &row.RoundTime, parseSignedTime),
 		decodeField(r, "observed_time", &row.ObservedTime, parseSignedTime),
-		decodeField(r, "first_signer", &row.FirstSigner, hexOnly(signing.ParseAddress)),
+		decodeField(r, "first_signer", &row.FirstSigner, signing.ParseAddress),
 		decodeField(r, "sign_data", &row.SignData, signData.parse),
 		decodeField(r, "proof", &row.Proof, parseProof),
 		decodeField(r, "lowest", &row.Lowest, r.parseUnprovenPrice),
@@ -71,43 +72,28 @@ func decodeField[T any](r record, name string, field *T, parse func(string) (T, 
 	}
 	value, err := parse(text)
 	if err != nil {
-		return fmt.Errorf("%s %.40q: %w", name, text, err)
+		return fmt.Errorf("%s %.40q: %w; if an export tool changed it, %s", name, text, err, exportHint)
 	}
 	*field = value
 	return nil
 }
 
-// hexOnly wraps a hex parser to give a more helpful error when the value was converted to a decimal number.
-func hexOnly[T any](parse func(string) (T, error)) func(string) (T, error) {
-	return func(text string) (T, error) {
-		value, err := parse(text)
-		if err != nil && strings.Trim(text, numberCharacters+",") == "" {
-			err = errors.New("expected 0x and hex digits, but it looks converted to a number; " + textExportHint)
-		}
-		return value, err
-	}
-}
-
 // parsePrice parses a price exactly. It never rounds, because other tools would still see the dropped digits.
 func (r record) parsePrice(text string) (price.Price, error) {
-	if p, ok := r.plainPrice(text); ok {
+	if p, err := price.ParseExact(text); err == nil && r.mark == input.Point { // the fast path for nearly all rows
 		return p, nil
 	}
-	if isAmbiguous(text) && (r.mark == "" || !strings.Contains(text, string(r.mark))) {
+	if (r.mark == "" || !strings.Contains(text, string(r.mark))) && ambiguousNumber.MatchString(text) {
 		return price.Price{}, fmt.Errorf("%w: the point or comma could be a thousands separator; "+
 			"export prices with at least four decimals, or as CSV with commas and decimal points", input.ErrAmbiguous)
 	}
-	if own := markOf(text); own != "" && own != r.mark {
-		return price.Price{}, fmt.Errorf("all prices in the file must use the decimal mark %q", r.mark)
-	}
 	plain, err := cmp.Or(r.mark, input.Point).Decimal(text)
 	if err != nil {
-		return price.Price{}, err
+		return price.Price{}, fmt.Errorf("%w, with the same decimal mark in every row", err)
 	}
 	p, err := price.ParseExact(plain)
 	if err != nil {
-		return price.Price{}, errors.New("must be positive, with at most 20 digits and 18 decimals; " +
-			"if an export tool rounded it, " + textExportHint)
+		return price.Price{}, errors.New("must be positive, with at most 20 digits and 18 decimals")
 	}
 	return p, nil
 }
@@ -115,26 +101,18 @@ func (r record) parsePrice(text string) (price.Price, error) {
 // parseUnprovenPrice parses lowest or highest. These are not signed, so the most likely interpretation is
 // enough.
 func (r record) parseUnprovenPrice(text string) (price.Price, error) {
-	if p, ok := r.plainPrice(text); ok {
+	if p, err := cmp.Or(r.mark, input.Point).Price(text); err == nil {
 		return p, nil
 	}
-	plain, err := cmp.Or(markOf(text), r.mark, input.Point).Decimal(text)
-	if err != nil {
-		return price.Price{}, err
-	}
-	return input.Price(plain)
-}
-
-// plainPrice is the fast path for the format that gossip-price writes. Nearly all rows use it, and detecting
-// the decimal mark is slow.
-func (r record) plainPrice(text string) (p price.Price, ok bool) {
-	p, err := price.ParseExact(text)
-	return p, err == nil && r.mark == input.Point
+	return input.Price(text)
 }
 
 // parseCount parses an integer. It accepts 4,00 and 4E+00, because a spreadsheet may apply one format to all
 // numbers.
 func parseCount(text string) (int, error) {
+	if n, err := strconv.Atoi(text); err == nil {
+		return n, nil
+	}
 	plain, _ := input.Decimal(text) // on error plain is empty, which Int rejects
 	return input.Int(plain, math.MinInt, math.MaxInt)
 }
@@ -147,17 +125,14 @@ func parseSignedTime(text string) (consensus.Time, error) {
 	}
 	// Unix times have 10, 13, 16 or 19 digits. pandas also reads 20261127183005 as a Unix time.
 	if strings.Trim(text, digits) == "" && len(text)%3 != 1 {
-		return consensus.Time{}, errors.New("wrong number of digits for a Unix timestamp; " + timeExportHint)
+		return consensus.Time{}, errors.New("wrong number of digits for a Unix timestamp")
 	}
 	return parseTime(text)
 }
 
 func parseTime(text string) (consensus.Time, error) {
 	t, err := input.Time(text)
-	if err != nil {
-		return consensus.Time{}, fmt.Errorf("%w; if an export tool reformatted it, %s", err, timeExportHint)
-	}
-	return consensus.Time{Time: t}, nil
+	return consensus.Time{Time: t}, err
 }
 
 // signDataCache remembers recent values of sign_data, because the rows of a certificate share theirs.
@@ -188,7 +163,7 @@ func (c signDataCache) parse(text string) ([]consensus.Attestation, error) {
 
 // parseSignData parses sign_data, rejecting unknown fields.
 func parseSignData(text string) ([]consensus.Attestation, error) {
-	list := []byte(listAsJSON(text))
+	list := listAsJSON(text)
 	var strict consensus.Row
 	if err := json.Unmarshal(list, &strict.SignData); err != nil {
 		return nil, err
@@ -198,31 +173,19 @@ func parseSignData(text string) ([]consensus.Attestation, error) {
 }
 
 func parseProof(text string) (proof []signing.Digest, err error) {
-	list := []byte(listAsJSON(text))
+	list := listAsJSON(text)
 	if jsonv2.Unmarshal(list, &proof) != nil {
 		err = json.Unmarshal(list, &proof) // for its error message, because jsonv2's varies between runs
 	}
 	return proof, err
 }
 
-// listAsJSON converts the list syntax of Python (['0x12']) and DuckDB ([0x12]) to JSON.
-func listAsJSON(text string) string {
+// listAsJSON converts a list as pandas writes it in CSV, such as ['0x12'], to JSON.
+func listAsJSON(text string) []byte {
 	if strings.Contains(text, `"`) {
-		return text
+		return []byte(text)
 	}
-	var quoted strings.Builder
-	wasInWord := false
-	for _, c := range text {
-		inWord := !strings.ContainsRune("[]{}:,' \n", c)
-		if inWord != wasInWord {
-			quoted.WriteByte('"')
-		}
-		if c != '\'' {
-			quoted.WriteRune(c)
-		}
-		wasInWord = inWord
-	}
-	return quoted.String()
+	return []byte(strings.ReplaceAll(text, "'", `"`))
 }
 
 // requiredColumns are the columns needed for verification.

@@ -17,7 +17,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
@@ -75,11 +74,12 @@ func (p *parser) read(in io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("read input: %w", err)
 	}
-	lines := newLineReader(text)
-	if err := lines.skipToContent(); err != nil {
+	lines := input.NewLines(text, maxText)
+	lines.Ignore = hasNoContent
+	if err := skipToContent(lines); err != nil {
 		return err
 	}
-	if startsJSON(lines.text) {
+	if startsJSON(lines.Text) {
 		return readJSON(lines, p)
 	}
 	return readTable(lines, p)
@@ -111,13 +111,10 @@ func startsJSON(line string) bool {
 	return strings.HasPrefix(line, "{") || strings.HasPrefix(line, "[")
 }
 
-const (
-	textExportHint = "export again with the columns loaded as text " +
-		"(pandas: dtype=str, DuckDB: all_varchar=true, Excel: type Text, jq: no tonumber)"
-	timeExportHint = "export times as text such as 2026-12-23T17:40:05.123Z (psql: PGDATESTYLE=ISO, Excel: type Text)"
-)
+const exportHint = "export again with all columns as text " +
+	"(pandas: dtype=str, DuckDB: all_varchar=true, Excel: type Text, jq: no tonumber, psql: PGDATESTYLE=ISO)"
 
-// Explain annotates a verification error with the likely way that an export tool altered the row. A forger
+// Explain annotates a verification error if an export tool may have altered the row. A forger
 // can imitate any tool, so the message never says the row is harmless.
 func (e *Entry) Explain(fault error) error {
 	if fault == nil || e.Fault != nil {
@@ -126,14 +123,11 @@ func (e *Entry) Explain(fault error) error {
 	if missing := e.missingNames(); len(missing) > 0 {
 		return fmt.Errorf("%w; missing %s (export all columns)", fault, strings.Join(missing, ", "))
 	}
-	if !errors.Is(fault, global.ErrMalformed) || e.Row.VerifyID() == nil {
+	if !errors.Is(fault, global.ErrMalformed) || e.Row.VerifyID() == nil || !e.mayBeConverted() {
 		return fault
 	}
-	change := e.likelyChange()
-	if change == "" {
-		return fault
-	}
-	return fmt.Errorf("%w; either the row is forged or an export tool %s", fault, change)
+	const change = "rounded the price, or dropped the milliseconds or the time zone"
+	return fmt.Errorf("%w; either the row is forged or an export tool %s; %s", fault, change, exportHint)
 }
 
 // CheckContent returns e.Fault, or an error if the row is incomplete or doesn't match its ID. It does not
@@ -157,37 +151,10 @@ func (e *Entry) missingNames() []string {
 	return slices.DeleteFunc(slices.Clone(requiredColumns), present)
 }
 
-// likelyChange describes how an export tool probably altered the row, or returns "" if there is no sign of
-// one.
-func (e *Entry) likelyChange() string {
-	observed := e.Row.ObservedTime
-	isReformatted := e.record.value("observed_time") != observed.Format(consensus.TimeFormat)
-	pair, _ := input.Pair(string(e.Row.Pair))
-	switch {
-	case pair != e.Row.Pair:
-		return "" // the error already names the pair
-	case isReformatted && e.fitsOtherZone():
-		return "dropped or changed the time zone; " + timeExportHint
-	case isReformatted && observed.Equal(observed.Truncate(time.Minute)):
-		return "dropped the seconds or milliseconds from its times; " + timeExportHint
-	case isReformatted && observed.Nanosecond() == 0:
-		return "dropped the milliseconds from observed_time; " + timeExportHint
-	case !e.record.priceIsText:
-		return "rounded the price; " + textExportHint
-	default:
-		return ""
+// mayBeConverted reports whether a conversion of the price or the times could explain why the row is invalid.
+func (e *Entry) mayBeConverted() bool {
+	if pair, _ := input.Pair(string(e.Row.Pair)); pair != e.Row.Pair {
+		return false // the error already names the pair
 	}
-}
-
-// fitsOtherZone reports whether the row would match its ID if its times were in another time zone.
-func (e *Entry) fitsOtherZone() bool {
-	row := e.Row
-	for offset := -12 * time.Hour; offset <= 14*time.Hour; offset += 30 * time.Minute {
-		row.RoundTime.Time = e.Row.RoundTime.Add(-offset)
-		row.ObservedTime.Time = e.Row.ObservedTime.Add(-offset)
-		if row.VerifyID() == nil {
-			return true
-		}
-	}
-	return false
+	return !e.record.priceIsText || e.record.value("observed_time") != e.Row.ObservedTime.Format(consensus.TimeFormat)
 }

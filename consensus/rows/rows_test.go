@@ -39,7 +39,9 @@ func TestLossyExportsFailWithAHint(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
 		"duckdb-csv.csv":       "forged or an export tool rounded the price",
-		"pandas-local.csv":     "forged or an export tool dropped or changed the time zone",
+		"duckdb-box.txt":       "duckdb -csv",
+		"duckdb-json.csv":      "all_varchar=true",
+		"pandas-local.csv":     "or the time zone",
 		"pandas-values.json":   "orient='records'",
 		"psql-german.csv":      "PGDATESTYLE=ISO",
 		"psql-row.json":        "JSON parsers may round the number",
@@ -131,9 +133,9 @@ func TestReadAcceptsOnlyUnambiguousTables(t *testing.T) {
 		"bar in quotes":      {asTable('|', barred), 0, "contains '|' or a line break"},
 		"no sign_data":       {replace(table, "sign_data", "other"), 0, "sign_data is missing"},
 		"no network":         {replace(table, "network", "other"), 0, "missing network"},
-		"hex as a number":    {replace(table, signer, "1.47897E+47"), 1, "converted to a number"},
+		"hex as a number":    {replace(table, signer, "1.47897E+47"), 1, "if an export tool changed it"},
 		"no milliseconds":    {replace(table, "05.120Z", "05"), 1, "dropped the milliseconds"},
-		"no seconds":         {replace(table, ":05.120Z", ""), 1, "dropped the seconds"},
+		"no seconds":         {replace(table, ":05.120Z", ""), 1, "dropped the milliseconds"},
 		"day or month":       {replace(table, "2026-11-27T", "01/02/2026 "), 1, "ambiguous"},
 		"other separator":    {noted("pair;price;x", "BTC-USD;9000;x"), 0, "';' between column names"},
 		"tabs in a name":     {noted("x\tRound Time\tx", "x\t2030-01-01\tx"), 0, `'\t' between column names`},

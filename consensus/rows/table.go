@@ -23,7 +23,7 @@ type tableReader struct {
 }
 
 // readTable reads a table, starting at the current line.
-func readTable(lines *lineReader, out *parser) error {
+func readTable(lines *input.Lines, out *parser) error {
 	t, err := openTable(lines)
 	if err != nil {
 		return err
@@ -36,8 +36,8 @@ func readTable(lines *lineReader, out *parser) error {
 	return cmp.Or(marks.flush(), err)
 }
 
-func openTable(lines *lineReader) (*tableReader, error) {
-	table, err := input.NewTable(&tableSource{lines: lines}, isHeader, maxText)
+func openTable(lines *input.Lines) (*tableReader, error) {
+	table, err := input.NewTable(lines, isHeader)
 	switch {
 	case errors.Is(err, input.ErrNoHeader):
 		return nil, errNoHeader
@@ -73,7 +73,7 @@ func (t *tableReader) readRows(marks *markFinder) error {
 		if err != nil && !errors.Is(err, input.ErrWideRow) {
 			return err // already includes the line number
 		}
-		if err == nil && (t.RepeatsHeader(row) || t.isTypeRow(row)) {
+		if err == nil && t.RepeatsHeader(row) {
 			continue
 		}
 		textErr := cmp.Or(checkQuotes(row.Text, string(t.Separator)), checkDirection(row.Text))
@@ -85,15 +85,6 @@ func (t *tableReader) readRows(marks *markFinder) error {
 	}
 }
 
-// isTypeRow detects the row of column types that DuckDB's shell prints below the header.
-func (t *tableReader) isTypeRow(row input.Row) bool {
-	if row.Line != t.HeaderLine+1 {
-		return false
-	}
-	typeOf := t.record(row).value
-	return typeOf("pair") == "varchar" && slices.Contains([]string{"varchar", "double"}, typeOf("price"))
-}
-
 func (t *tableReader) record(row input.Row) record {
 	cells := row.Cells[:min(row.Width, len(row.Cells))]
 	values := make(map[string]string, len(cells))
@@ -101,42 +92,6 @@ func (t *tableReader) record(row input.Row) record {
 		values[t.Names[i]] = input.Trim(cell)
 	}
 	return record{value: func(column string) string { return values[column] }}
-}
-
-// tableSource adapts a lineReader, starting at its current line, to the io.Reader that input.Table needs.
-type tableSource struct {
-	lines  *lineReader
-	number int    // number of the line being read
-	rest   string // unread part of that line
-}
-
-func (s *tableSource) Read(p []byte) (int, error) {
-	if s.rest == "" {
-		line, err := s.nextLine()
-		if err != nil {
-			return 0, err
-		}
-		s.rest = line + "\n"
-	}
-	n := copy(p, s.rest)
-	s.rest = s.rest[n:]
-	return n, nil
-}
-
-func (s *tableSource) nextLine() (string, error) {
-	s.number++
-	if s.number < s.lines.number {
-		return "", nil // emit skipped leading lines as empty, to keep line numbers correct
-	}
-	if s.number > s.lines.number {
-		if err := s.lines.next(); err != nil {
-			return "", err
-		}
-	}
-	if strings.HasPrefix(s.lines.text, "│") { // box output from sqlite3 or DuckDB
-		return strings.ReplaceAll(s.lines.text, "│", "|"), nil
-	}
-	return s.lines.text, nil
 }
 
 // checkTitles emits an error entry for each line above the header that could be data.
@@ -245,82 +200,4 @@ func checkQuotes(text, separator string) error {
 		quoted = !quoted
 	}
 	return nil
-}
-
-// maxBuffered is the maximum size in bytes of the rows buffered while the decimal mark is unknown.
-const maxBuffered = 4 << 20
-
-// markFinder infers a table's decimal mark from the first unambiguous price, and sets it on each record.
-// Until then, it buffers any ambiguous price such as 3,271, along with all the rows after it.
-type markFinder struct {
-	separator rune
-	out       *parser
-
-	mark     input.DecimalMark
-	buffered []Entry // not decoded yet
-	size     int     // total size of the buffered rows
-}
-
-// add queues an entry, which has either a record or a Fault. size is the length of its text.
-func (f *markFinder) add(e Entry, size int) error {
-	price := e.record.value("price")
-	if f.mark == "" {
-		f.mark = f.inferMark(price)
-	}
-	mustBuffer := f.mark == "" && (len(f.buffered) > 0 || isAmbiguous(price))
-	f.buffered = append(f.buffered, e)
-	f.size += max(size, minRowSize)
-	if mustBuffer && f.size < maxBuffered {
-		return nil
-	}
-	return f.flush()
-}
-
-func (f *markFinder) inferMark(price string) input.DecimalMark {
-	if f.separator == ',' && isAmbiguous(price) && strings.Contains(price, ".") {
-		return input.Point // assume plain CSV, so that it can be streamed
-	}
-	return markOf(price)
-}
-
-// flush emits the buffered entries.
-func (f *markFinder) flush() error {
-	mark := f.mark
-	if mark == "" && f.separator != ';' { // semicolons suggest a locale where 3.271 means 3271
-		mark = input.Point
-	}
-	buffered, size := f.buffered, f.size
-	f.buffered = nil
-	f.size = 0
-	for _, e := range buffered {
-		e.record.mark = mark
-		if err := f.out.add(size/len(buffered), func() Entry { return e }); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// markOf returns the decimal mark that number must be using, or "" if both or neither are possible.
-func markOf(number string) input.DecimalMark {
-	if isAmbiguous(number) || !strings.ContainsAny(number, ".,") {
-		return ""
-	}
-	marks := []input.DecimalMark{input.Point, input.Comma}
-	if strings.Contains(number, ",") { // the comma in 8,084E-06 can't be a thousands separator
-		marks = []input.DecimalMark{input.Comma, input.Point}
-	}
-	for _, mark := range marks {
-		if _, err := mark.Decimal(number); err == nil {
-			return mark
-		}
-	}
-	return ""
-}
-
-// isAmbiguous reports whether a number's value depends on the decimal mark, as with 1,234 and 3.270.
-func isAmbiguous(number string) bool {
-	byPoint, pointErr := input.Point.Decimal(number)
-	byComma, commaErr := input.Comma.Decimal(number)
-	return pointErr == nil && commaErr == nil && byPoint != byComma && !strings.ContainsAny(number, "eE")
 }

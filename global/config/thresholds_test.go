@@ -48,8 +48,8 @@ func TestRelayThresholdAcceptsPairs(t *testing.T) { //nolint:paralleltest // set
 // A percentage may contain a comma, which must not turn it into a list.
 func TestSingleRelayThresholdIsAnyPercentage(t *testing.T) { //nolint:paralleltest // sets environment variables
 	for _, text := range []string{
-		"0,5%", ",5%", "1,%", "0,125%", " 0,5 % ", "+.5%", "5,0e-1%", "1,000.0e-3%", "1.000,0e-3%", "1,000,000e-6%",
-		"1'000e-3%", "0,5\u00a0%", "\ufeff1%", "1\n%",
+		"0,5%", ",5%", "1,%", "0,125%", " 0,5 % ", "+.5%", "5,0e-1%", "1,000.0e-3%", "1.000,0e-3%", "1,000,000.0e-6%",
+		"1'000.0e-3%", "0,5\u00a0%", "\ufeff1%", "1\n%",
 	} {
 		want, wantErr := feeds.ParsePPM(text)
 		_, r, err := loadThresholds(t, text)

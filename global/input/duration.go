@@ -1,7 +1,7 @@
 package input
 
 import (
-	"math"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -16,63 +16,41 @@ func Duration(text string) (time.Duration, error) {
 	if len(text) > maxValue {
 		return 0, malformedf(wantDuration)
 	}
-	if d, err := time.ParseDuration(text); err == nil {
-		return d, nil
-	}
-	text, negative := cutSign(text)
-	if strings.Trim(text, digits+".") == "" {
+	if !hasUnit(text) {
 		text += "s"
 	}
-	sum, err := sumTerms(text)
-	if negative {
-		return -sum, err
+	d, err := time.ParseDuration(durationTerm.ReplaceAllStringFunc(text, toGoUnits))
+	if err != nil {
+		return 0, malformedf(wantDuration)
 	}
-	return sum, err
+	return d, nil
 }
 
-// sumTerms adds up a sequence of numbers with units, such as "1d 12h".
-func sumTerms(text string) (time.Duration, error) {
-	var sum time.Duration
-	for text != "" {
-		number, rest := cutLeading(text, digits+".")
-		unitEnd := strings.IndexAny(rest, digits+".")
-		if unitEnd < 0 {
-			unitEnd = len(rest)
-		}
-		goUnit, factor := durationUnit(Trim(rest[:unitEnd]))
-		term, err := time.ParseDuration(number + goUnit)
-		if goUnit == "" || err != nil {
-			return 0, malformedf(wantDuration)
-		}
-		if int64(term) > int64(math.MaxInt64-sum)/factor {
-			return 0, malformedf("longer than 292 years: " + wantDuration)
-		}
-		sum += time.Duration(int64(term) * factor)
-		text = rest[unitEnd:]
-	}
-	return sum, nil
-}
+func hasUnit(text string) bool { return strings.Trim(Trim(text), digits+"+-.") != "" }
 
-// durationUnit expresses a unit as a multiple of a time.ParseDuration unit. goUnit is empty if word is
-// unknown.
-func durationUnit(word string) (goUnit string, factor int64) {
-	if word == "M" { // exchange APIs use M for a month
-		return "", 0
+var durationTerm = regexp.MustCompile(`[\d.]+[^\d.]+`)
+
+// toGoUnits rewrites a term such as "10 min" for time.ParseDuration. A day becomes 24 terms in hours, which
+// time.ParseDuration adds up and checks for overflow.
+func toGoUnits(term string) string {
+	number, unit := cutLeading(term, digits+".")
+	if Trim(unit) == "M" { // exchange APIs use M for a month
+		return term
 	}
-	switch strings.ToLower(word) {
-	case "ms":
-		return "ms", 1
-	case "s", "sec", "secs", "second", "seconds":
-		return "s", 1
-	case "m", "min", "mins", "minute", "minutes":
-		return "m", 1
-	case "h", "hr", "hrs", "hour", "hours":
-		return "h", 1
+	switch unit = strings.ToLower(Trim(unit)); unit {
+	case "ms", "s", "m", "h":
+		return number + unit
+	case "sec", "secs", "second", "seconds":
+		return number + "s"
+	case "min", "mins", "minute", "minutes":
+		return number + "m"
+	case "hr", "hrs", "hour", "hours":
+		return number + "h"
 	case "d", "day", "days":
-		return "h", 24
+		return strings.Repeat(number+"h", 24)
 	case "w", "week", "weeks":
-		return "h", 7 * 24
+		return strings.Repeat(number+"h", 7*24)
 	default:
-		return "", 0
+		return term
 	}
 }

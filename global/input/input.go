@@ -72,14 +72,6 @@ func cutLeading(text, set string) (leading, rest string) {
 	return text[:len(text)-len(rest)], rest
 }
 
-// cutSign removes a leading + or -.
-func cutSign(text string) (unsigned string, negative bool) {
-	if unsigned, negative := strings.CutPrefix(text, "-"); negative {
-		return unsigned, true
-	}
-	return strings.TrimPrefix(text, "+"), false
-}
-
 // plainSpaces replaces the no-break spaces that web pages and spreadsheets put inside values with ordinary
 // spaces.
 func plainSpaces(text string) string {

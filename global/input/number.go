@@ -1,10 +1,10 @@
 package input
 
 import (
-	"cmp"
 	"errors"
 	"math"
 	"math/big"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -40,7 +40,14 @@ func parseInt(text string) (int, error) {
 func Price(text string) (price.Price, error) { return toPrice(Decimal(text)) }
 
 // Price is like the package-level Price, for input whose decimal mark is known.
-func (m DecimalMark) Price(text string) (price.Price, error) { return toPrice(m.Decimal(text)) }
+func (m DecimalMark) Price(text string) (price.Price, error) {
+	if !strings.ContainsAny(text, "eE") { // most prices don't need big.Rat, which is slow
+		if p, err := price.Parse(m.normalize(text)); err == nil {
+			return p, nil
+		}
+	}
+	return toPrice(m.Decimal(text))
+}
 
 func toPrice(plain string, err error) (price.Price, error) {
 	if err != nil {
@@ -68,8 +75,7 @@ func Percent(text string) (ppm int64, err error) {
 	case !hasPercent:
 		return 0, malformedf("missing percent sign: %s", wantPercent)
 	}
-	exact, _ := new(big.Rat).SetString(plain + "e4") // a plain decimal
-	ppm, err = strconv.ParseInt(exact.FloatString(0), 10, 64)
+	ppm, err = strconv.ParseInt(Rat(plain+"e4").FloatString(0), 10, 64)
 	if err != nil {
 		return 0, malformedf("too large: %s", wantPercent)
 	}
@@ -86,9 +92,6 @@ const (
 	// Comma is the decimal mark in 3.270,54.
 	Comma DecimalMark = ","
 )
-
-// maxExponent limits the number of zeros that an exponent can add.
-const maxExponent = 64
 
 // Decimal parses a number and returns it in canonical form without losing precision. That form uses a decimal
 // point and has no exponent, plus sign or redundant zeros. A single point is always the decimal mark, and so
@@ -111,64 +114,53 @@ func Decimal(text string) (string, error) {
 
 // Decimal is like the package-level Decimal, for input whose decimal mark is known.
 func (m DecimalMark) Decimal(text string) (string, error) {
-	text, negative := cutSign(Trim(text))
-	if len(text) > maxValue {
-		return "", malformedf("want a number of at most %d digits", maxValue)
-	}
-	mantissa, exponent, exponentOK := cutExponent(text)
-	whole, fraction, _ := strings.Cut(mantissa, string(m))
-	whole = ungroup(whole)
-	if !exponentOK || !isDigits(whole+fraction) {
+	n := Rat(m.normalize(text))
+	if n == nil {
 		return "", malformedf("want a number such as 3270%s54", m)
 	}
-	plain := placePoint(whole+fraction, len(whole)+exponent)
-	if negative && plain != "0" {
-		return "-" + plain, nil
+	decimals, _ := n.FloatPrec()
+	plain := n.FloatString(decimals)
+	if len(plain) > maxValue {
+		return "", malformedf("want a number of at most %d digits", maxValue)
 	}
 	return plain, nil
 }
 
-func cutExponent(text string) (mantissa string, exponent int, ok bool) {
-	i := strings.IndexAny(text, "eE")
-	if i < 0 {
-		return text, 0, true
+// grouped matches an integer with thousands separators. It has no exponent, so 1.234e5 has a decimal point.
+var grouped = regexp.MustCompile(`^[+-]?[1-9]\d{0,2}((\.\d{3})+|(,\d{3})+|( \d{3})+|(['’]\d{3})+)$`)
+
+// normalize removes thousands separators and turns the decimal mark into a point. The result is a valid number only if
+// text is one.
+func (m DecimalMark) normalize(text string) string {
+	text = plainSpaces(Trim(text))
+	whole, _, _ := strings.Cut(text, string(m))
+	switch {
+	case !isDigits(whole) && grouped.MatchString(whole):
+		text = strings.Map(dropSeparator, whole) + text[len(whole):]
+	case strings.Contains(whole, "."): // neither the decimal mark nor a thousands separator
+		return ""
 	}
-	exponent, err := strconv.Atoi(text[i+1:])
-	return text[:i], exponent, err == nil && -maxExponent <= exponent && exponent <= maxExponent
+	return strings.Replace(text, string(m), ".", 1)
 }
 
-// ungroup removes thousands separators. It returns text that is not in groups of three digits unchanged.
-func ungroup(whole string) string {
-	first, rest := cutLeading(plainSpaces(whole), digits)
-	if rest == "" || first == "" || len(first) > 3 || first[0] == '0' {
-		return whole
+func dropSeparator(c rune) rune {
+	if strings.ContainsRune("., '’", c) {
+		return -1
 	}
-	rest = strings.ReplaceAll(rest, "’", "'")
-	mark := rest[:1]
-	if !strings.ContainsAny(mark, ".,' ") {
-		return whole
-	}
-	for group := range strings.SplitSeq(rest[1:], mark) {
-		if len(group) != 3 {
-			return whole
-		}
-	}
-	return first + strings.ReplaceAll(rest, mark, "")
+	return c
 }
 
-// placePoint inserts a decimal point after the given number of digits and returns the canonical form.
-func placePoint(number string, before int) string {
-	if before < 0 {
-		number = strings.Repeat("0", -before) + number
-		before = 0
+// The limits on a number's length and on its exponent keep exact arithmetic fast.
+const maxNumber = 1000
+
+var plainNumber = regexp.MustCompile(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d{1,3})?$`)
+
+// Rat returns the exact value of a number as programs write it, without spaces or separators, or else nil. Unlike
+// big.Rat, it rejects hex, fractions and underscores.
+func Rat(text string) *big.Rat {
+	if len(text) > maxNumber || !plainNumber.MatchString(text) {
+		return nil
 	}
-	if before > len(number) {
-		number += strings.Repeat("0", before-len(number))
-	}
-	whole := cmp.Or(strings.TrimLeft(number[:before], "0"), "0")
-	fraction := strings.TrimRight(number[before:], "0")
-	if fraction == "" {
-		return whole
-	}
-	return whole + "." + fraction
+	n, _ := new(big.Rat).SetString(text)
+	return n
 }

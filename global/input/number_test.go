@@ -28,9 +28,10 @@ func TestDurationAcceptsOnlyUnambiguousUnits(t *testing.T) {
 		"":        "want a duration",
 		"1M":      "want a duration",
 		"1h30":    "want a duration",
+		"1 12h":   "want a duration",
 		"10:00":   "want a duration",
 		"1,5h":    "want a duration",
-		"200000d": "292 years",
+		"200000d": "want a duration",
 	})
 }
 
@@ -66,6 +67,7 @@ func TestDecimalNormalizesLocalNumberFormats(t *testing.T) {
 	}
 	checkForms(t, input.Decimal, map[string]string{
 		"8.0844e-06": "0.0000080844",
+		"8,084E-06":  "0.000008084",
 		"0,125":      "0.125",
 		"1.234":      "1.234",
 		"1,234,567":  "1234567",

@@ -46,9 +46,7 @@ type Table struct {
 	// Titles are the lines above the header, excluding empty rows and Excel's "sep=;" line.
 	Titles []Title
 
-	lines    *bufio.Scanner
-	line     int // number of the last line read
-	maxRow   int
+	lines    *Lines
 	cells    []string      // reused for each row
 	csvInput *bufio.Reader // the row that csv reads
 	csv      *csv.Reader
@@ -72,36 +70,31 @@ type Row struct {
 	Width int
 }
 
-// NewTable reads text, which should come from global.Text, up to and including the header. The header is the
-// first line whose column names isHeader accepts; each line is tried with every separator. maxRow is the
-// maximum size of a row in bytes.
-func NewTable(text io.Reader, isHeader func(names []string) bool, maxRow int) (*Table, error) {
-	t := &Table{lines: bufio.NewScanner(text), maxRow: maxRow, csvInput: bufio.NewReader(nil)}
-	t.lines.Buffer(nil, maxRow)
+// NewTable reads from the current line up to and including the header. The header is the first line whose column
+// names isHeader accepts; each line is tried with every separator. A row has the same size limit as a line.
+func NewTable(lines *Lines, isHeader func(names []string) bool) (*Table, error) {
+	t := &Table{lines: lines, csvInput: bufio.NewReader(nil)}
 	t.csv = csv.NewReader(t.csvInput)
 	t.csv.FieldsPerRecord = -1
 	t.csv.ReuseRecord = true
 
-	for len(t.Titles) <= maxTitles {
-		line, err := t.readNonEmptyLine()
-		if errors.Is(err, io.EOF) {
-			return nil, malformedf("%w found", ErrNoHeader)
+	err := t.skipEmptyRows()
+	for ; err == nil; err = t.nextRow() {
+		if len(lines.Text) > maxTitle || len(t.Titles) > maxTitles {
+			return nil, malformedf("%w in the first %d lines", ErrNoHeader, lines.Number)
 		}
-		if err != nil {
-			return nil, err
-		}
-		if len(line) > maxTitle {
-			break
-		}
-		t.tryHeader(line, isHeader)
+		t.tryHeader(lines.Text, isHeader)
 		if t.Names != nil {
 			return t, nil
 		}
-		if t.line > 1 || !isSeparatorHint(line) {
-			t.Titles = append(t.Titles, Title{Line: t.line, Text: line})
+		if lines.Number > 1 || !isSeparatorHint(lines.Text) {
+			t.Titles = append(t.Titles, Title{Line: lines.Number, Text: lines.Text})
 		}
 	}
-	return nil, malformedf("%w in the first %d lines", ErrNoHeader, t.line)
+	if errors.Is(err, io.EOF) {
+		return nil, malformedf("%w found", ErrNoHeader)
+	}
+	return nil, err
 }
 
 // tryHeader uses line as the header if isHeader accepts it, choosing the separator that yields the most
@@ -113,7 +106,7 @@ func (t *Table) tryHeader(line string, isHeader func(names []string) bool) {
 		if err == nil && len(names) > len(t.Names) && isHeader(names) {
 			t.Names = names
 			t.Separator = separator
-			t.HeaderLine = t.line
+			t.HeaderLine = t.lines.Number
 			t.HeaderText = line
 		}
 	}
@@ -143,10 +136,10 @@ func trimEmptyCells(cells []string) []string {
 // Read returns the next non-empty row, or io.EOF. Other errors include the line number. If the error wraps
 // ErrWideRow, the row is returned as well and the caller may continue reading.
 func (t *Table) Read() (Row, error) {
-	text, err := t.readNonEmptyLine()
-	row := Row{Line: t.line, Text: text}
-	if err == nil && hasOddQuotes(text) && hasQuotedCell(text, t.Separator) {
-		row.Text, err = t.readToClosingQuote(text)
+	err := t.nextRow()
+	row := Row{Line: t.lines.Number, Text: t.lines.Text}
+	if err == nil && hasOddQuotes(row.Text) && hasQuotedCell(row.Text, t.Separator) {
+		row.Text, err = t.readToClosingQuote()
 	}
 	if err != nil {
 		return Row{}, err
@@ -169,45 +162,40 @@ func (t *Table) Read() (Row, error) {
 // RepeatsHeader reports whether row is a copy of the header, as found in concatenated files.
 func (t *Table) RepeatsHeader(row Row) bool { return slices.Equal(columnNames(row.Cells), t.Names) }
 
-func (t *Table) readLine() (string, error) {
-	t.line++
-	hasLine := t.lines.Scan()
-	switch err := t.lines.Err(); {
-	case err != nil: // even if there is a line, because the error may have truncated it
-		return "", fmt.Errorf("read line %d: %w", t.line, err)
-	case !hasLine:
-		return "", io.EOF
+// nextRow advances to the first line of the next non-empty row.
+func (t *Table) nextRow() error {
+	if err := t.lines.Next(); err != nil {
+		return err
 	}
-	return t.lines.Text(), nil
+	return t.skipEmptyRows()
 }
 
-func (t *Table) readNonEmptyLine() (string, error) {
-	first := t.line + 1
-	for gap := 0; gap <= maxGap; {
-		line, err := t.readLine()
-		if errors.Is(err, bufio.ErrTooLong) {
-			return "", malformedf("line %d: longer than %s: put each row on its own line", t.line, formatSize(t.maxRow))
+func (t *Table) skipEmptyRows() error {
+	first, gap := t.lines.Number, 0
+	for isEmptyRow(t.lines.Text) {
+		gap += len(t.lines.Text) + len("\n")
+		if gap > maxGap {
+			return malformedf("line %d: more than %s of empty rows: remove them", max(first, 1), formatSize(maxGap))
 		}
-		if err != nil || !isEmptyRow(line) {
-			return line, err
+		if err := t.lines.Next(); err != nil {
+			return err
 		}
-		gap += len(line) + len("\n")
 	}
-	return "", malformedf("line %d: more than %s of empty rows: remove them", first, formatSize(maxGap))
+	return nil
 }
 
 // readToClosingQuote completes a row that has a newline inside a quoted cell.
-func (t *Table) readToClosingQuote(firstLine string) (string, error) {
-	first, row := t.line, []byte(firstLine)
+func (t *Table) readToClosingQuote() (string, error) {
+	first, row := t.lines.Number, []byte(t.lines.Text)
 	for {
-		line, err := t.readLine()
-		row = append(append(row, '\n'), line...)
+		err := t.lines.Next()
+		row = append(append(row, '\n'), t.lines.Text...)
 		switch {
 		case errors.Is(err, io.EOF):
 			return "", malformedf("line %d: unclosed quote: the file may be truncated", first)
-		case errors.Is(err, bufio.ErrTooLong), len(row) > t.maxRow:
-			return "", malformedf("line %d: no closing quote within %s", first, formatSize(t.maxRow))
-		case err != nil || hasOddQuotes(line):
+		case len(row) > t.lines.maxSize:
+			return "", malformedf("line %d: no closing quote within %s", first, formatSize(t.lines.maxSize))
+		case err != nil || hasOddQuotes(t.lines.Text):
 			return string(row), err
 		}
 	}
@@ -261,12 +249,4 @@ func isEmptyRow(line string) bool {
 	return !strings.ContainsFunc(line, isContent) && !strings.Contains(quotesWithinCell.ReplaceAllString(line, ""), `"`)
 }
 
-// isContent reports whether c makes a row non-empty. Ctrl-Z does not, because DOS ends files with it.
-func isContent(c rune) bool { return !isInvisible(c) && !strings.ContainsRune(Separators+"\"\x1a", c) }
-
-func formatSize(size int) string {
-	if size >= 1<<20 {
-		return fmt.Sprintf("%d MiB", size>>20)
-	}
-	return fmt.Sprintf("%d KiB", size>>10)
-}
+func isContent(c rune) bool { return !isInvisible(c) && !strings.ContainsRune(Separators+`"`, c) }

@@ -16,7 +16,7 @@ import (
 )
 
 func openTable(text io.Reader) (*input.Table, error) {
-	return input.NewTable(text, func(names []string) bool { return slices.Contains(names, "a") }, 1<<20)
+	return input.NewTable(input.NewLines(text, 1<<20), func(names []string) bool { return slices.Contains(names, "a") })
 }
 
 // describeTable returns a table's title lines, its column names, and its rows with their line numbers.
@@ -68,7 +68,7 @@ func TestTableRejectsMalformedOrOversizedInput(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ text, endless, want string }{
 		{"", "", "no header"},
-		{"", "x\n", "no header in the first 101 lines"},
+		{"", "x\n", "no header in the first 102 lines"},
 		{"a,b,\n1,2,3", "", "line 2: more cells"},
 		{"a|b\n1|\"2\n3|4\n", "", "line 2: unclosed quote"},
 		{"a|b\n1|\"2\n3|\"4\n", "", "line 2: misplaced quote"},

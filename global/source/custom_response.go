@@ -117,7 +117,7 @@ func (d document) exponent(r feeds.Reading) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	n := parseNumber(text)
+	n := input.Rat(text)
 	if n == nil || !n.IsInt() || n.Num().CmpAbs(big.NewInt(feeds.MaxExponent)) > 0 {
 		return 0, fmt.Errorf("%s is not a whole number from -%d to %[2]d", d.fill(r.ExponentPath), feeds.MaxExponent)
 	}
@@ -129,7 +129,7 @@ func (d document) price(template string, exponent int, invert bool) (price.Price
 	if err != nil {
 		return price.Price{}, err
 	}
-	n := parseNumber(text)
+	n := input.Rat(text)
 	if n == nil || n.Sign() <= 0 {
 		return price.Price{}, fmt.Errorf("%s is not a positive decimal number", d.fill(template))
 	}
@@ -187,7 +187,7 @@ var (
 func compare(value any, b string) (isEqual bool, _ error) {
 	a := strings.TrimSpace(fmt.Sprint(value))
 	_, isText := value.(string)
-	x, y := parseNumber(a), parseNumber(b)
+	x, y := input.Rat(a), input.Rat(b)
 	flagA, errA := parseFlag(a)
 	flagB, errB := parseFlag(b)
 	areFlags := errA == nil && errB == nil
@@ -212,7 +212,7 @@ func compare(value any, b string) (isEqual bool, _ error) {
 }
 
 func parseFlag(text string) (bool, error) {
-	if n := parseNumber(text); n != nil {
+	if n := input.Rat(text); n != nil {
 		text = n.RatString()
 	}
 	return input.Bool(cmp.Or(map[string]string{"y": "yes", "n": "no"}[strings.ToLower(text)], text))

@@ -6,6 +6,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // minUnixMilli separates seconds from milliseconds, which have been larger than this since 1973.
@@ -21,7 +23,7 @@ func parseTime(text string, zone *time.Location) (time.Time, error) {
 			return day, nil
 		}
 	}
-	if n := parseNumber(text); n != nil {
+	if n := input.Rat(text); n != nil {
 		seconds, _ := n.Float64()
 		for range 3 { // milliseconds, microseconds and nanoseconds
 			if seconds >= minUnixMilli {

@@ -37,8 +37,6 @@ func openTable(file io.Reader, pair price.Pair) (*input.Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	start, _ := text.Peek(1)
-	isJSON := strings.ContainsAny(string(start), "[{")
 	var widest []string // the line most likely meant as the header
 	isHeader := func(names []string) bool {
 		if len(names) > len(widest) {
@@ -48,16 +46,12 @@ func openTable(file io.Reader, pair price.Pair) (*input.Table, error) {
 		hasTime := c.time != absent || c.day != absent
 		return c.price != absent && hasTime
 	}
-	table, err := input.NewTable(text, isHeader, maxRowBytes)
-	switch {
-	case errors.Is(err, global.ErrMalformed) && isJSON:
-		return nil, fmt.Errorf("%w: file is JSON: want CSV with a header such as time,close", global.ErrMalformed)
-	case errors.Is(err, input.ErrNoHeader):
-		return nil, fmt.Errorf("%w: want a time column (time, date, timestamp) and a price column "+
+	table, err := input.NewTable(input.NewLines(text, maxRowBytes), isHeader)
+	if errors.Is(err, global.ErrMalformed) {
+		return nil, fmt.Errorf("%w: want CSV with a time column (time, date, timestamp) and a price column "+
 			"(close, price, last), such as time,close; found %.80q", err, strings.Join(widest, ","))
-	default:
-		return table, err
 	}
+	return table, err
 }
 
 // findColumns identifies the relevant columns. It fails if the price column's name appears more than once.
@@ -66,7 +60,7 @@ func findColumns(table *input.Table, pair price.Pair) (columns, error) {
 	c := matchColumns(keys, pair)
 	c.separator = table.Separator
 	if slices.Contains(keys[c.price+1:], keys[c.price]) {
-		return c, malformedf(table.HeaderLine, "several columns are named %q: keep only one", keys[c.price])
+		return c, malformedf(int32(table.HeaderLine), "several columns are named %q: keep only one", keys[c.price])
 	}
 	return c, nil
 }
@@ -138,7 +132,7 @@ type columns struct {
 
 func (c columns) extract(cells input.Row) *row {
 	return &row{
-		line:       cells.Line,
+		line:       int32(cells.Line),
 		timeText:   joinTime(copyCell(cells, c.day), copyCell(cells, c.time)),
 		priceText:  copyCell(cells, c.price),
 		symbol:     copyCell(cells, c.symbol),

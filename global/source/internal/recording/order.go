@@ -31,7 +31,7 @@ func (r *recording) orderByTime() error {
 	case found == newestFirst:
 		slices.Reverse(r.rows) // unlike sorting, this also reverses rows with the same time
 	case found == unordered:
-		slices.SortFunc(r.rows, func(a, b *row) int { return cmp.Or(compareTimes(a, b), a.line-b.line) })
+		slices.SortFunc(r.rows, func(a, b *row) int { return cmp.Or(compareTimes(a, b), int(a.line-b.line)) })
 	}
 	return r.rejectMixedPairs()
 }

@@ -33,11 +33,11 @@ type recording struct {
 
 // row holds the relevant cells of a row, and later their parsed values.
 type row struct {
-	line       int
+	line       int32 // shares a word with maybeSplit, which saves 16 MB in a million rows
+	maybeSplit bool  // see columns.maybeSplit
 	timeText   string
 	priceText  string
 	symbol     string
-	maybeSplit bool // see columns.maybeSplit
 
 	unixMicro int64
 	price     price.Price
@@ -86,18 +86,17 @@ func readRows(table *input.Table, pair price.Pair) ([]*row, error) {
 			return nil, err
 		}
 		if len(rows) == maxRows || cells.Line > maxLines {
-			return nil, malformedf(cells.Line, "file is too long: want at most %d rows", maxRows)
+			return nil, malformedf(int32(cells.Line), "file is too long: want at most %d rows", maxRows)
 		}
 		rows = append(rows, columns.extract(cells))
 	}
 }
 
-func malformedf(line int, format string, args ...any) error {
+func malformedf(line int32, format string, args ...any) error {
 	return fmt.Errorf("line %d: %w: %s", line, global.ErrMalformed, fmt.Sprintf(format, args...))
 }
 
-// selectPair keeps only the rows for the recording's pair, if the rows have symbols. Case and punctuation
-// are ignored, so ETH-USD matches ethusd.
+// selectPair keeps only the rows for the recording's pair, if the rows have symbols.
 func (r *recording) selectPair() error {
 	if !slices.ContainsFunc(r.rows, func(row *row) bool { return row.symbol != "" }) {
 		return nil
@@ -107,14 +106,40 @@ func (r *recording) selectPair() error {
 			return malformedf(row.line, "missing pair: fill it in or remove the column")
 		}
 	}
-	first, symbol := r.rows[0], plainName(string(r.pair))
-	r.rows = slices.DeleteFunc(r.rows, func(row *row) bool { return plainName(row.symbol) != symbol })
-	if len(r.rows) == 0 {
-		const format = "found %.40q but no rows for %s: choose a pair that is in the file, or remove the pair column"
-		return malformedf(first.line, format, first.symbol, r.pair)
+	symbol, err := r.findSymbol()
+	if err != nil {
+		return err
 	}
+	r.rows = slices.DeleteFunc(r.rows, func(row *row) bool { return plainSymbol(row.symbol) != symbol })
 	return nil
 }
+
+// findSymbol returns the plainSymbol that the file uses for the pair: its own name, or else the only one of the names
+// that exchanges give it, as ETHUSDT, ETHUSDC, XETHZUSD and ETH for ETH-USD. Only whole names match, unlike STETHUSD.
+func (r *recording) findSymbol() (string, error) {
+	isAbsent := func(symbol string) bool {
+		return !slices.ContainsFunc(r.rows, func(row *row) bool { return plainSymbol(row.symbol) == symbol })
+	}
+	own, quote := plainSymbol(string(r.pair)), plainSymbol(r.pair.Quote())
+	if !isAbsent(own) {
+		return own, nil
+	}
+	base := strings.TrimSuffix(own, quote)
+	found := slices.DeleteFunc([]string{own + "t", own + "c", "x" + base + "z" + quote, base}, isAbsent)
+	switch first := r.rows[0]; len(found) {
+	case 0:
+		const format = "found %.40q but no rows for %s: choose a pair that is in the file, or remove the pair column"
+		return "", malformedf(first.line, format, first.symbol, r.pair)
+	case 1:
+		return found[0], nil
+	default:
+		return "", fmt.Errorf("%w: both %q and %q could mean %s: keep the rows of only one",
+			global.ErrMalformed, strings.ToUpper(found[0]), strings.ToUpper(found[1]), r.pair)
+	}
+}
+
+// plainSymbol ignores case and punctuation, so that ETH-USD matches ethusd. Kraken and BitMEX write XBT for BTC.
+func plainSymbol(symbol string) string { return strings.ReplaceAll(plainName(symbol), "xbt", "btc") }
 
 const maxTotals = 5 // summary rows allowed at the end; more are probably prices with missing times
 
