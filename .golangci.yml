@@ -285,7 +285,7 @@ linters:
           deny:
             - {pkg: github.com/gossip-price/gossip-price/test, desc: only tests may use it}
         commands: # only they parse flags
-          files: ["!${base-path}/{cmd,test}/**"]
+          files: ["!${base-path}/{cmd,test,deploy/contracts/demo}/**"]
           deny:
             - {pkg: github.com/spf13/, desc: parse flags in cmd and pass the values in}
     errcheck:
@@ -372,7 +372,7 @@ linters:
       - path: _test\.go$
         linters: [funlen, gocyclo, containedctx]
       # Commands print to the terminal and set the exit code.
-      - path: ^(cmd|test/idle|test/cost)/
+      - path: ^(cmd|test/idle|test/cost|test/month)/
         linters: [forbidigo]
         text: fmt\.Print|os\.Exit
       - path: _test\.go$

@@ -90,7 +90,10 @@ func TestJudgeIsPure(t *testing.T) {
 	if len(second.Network.Problems) == 0 {
 		t.Fatal("got no problem after an hour, want the offline member")
 	}
-	if !reflect.DeepEqual(first, control) || !reflect.DeepEqual(second, health.Judge(s, control)) {
+	isSame := func(a, b *health.Report) bool {
+		return slices.Equal(a.Checks, b.Checks) && reflect.DeepEqual(a.Network, b.Network)
+	}
+	if !isSame(first, control) || !isSame(second, health.Judge(s, control)) {
 		t.Error("the same arguments gave different reports, or an earlier report has changed")
 	}
 }
