@@ -68,13 +68,13 @@ func checkProblems(kinds ...Kind) func(*Report) result {
 func checkMembersHeard(r *Report) result {
 	n := &r.Network
 	v := checkProblems(Silent)(r)
-	isOutdated := n.Roster.Outvoted || !n.Roster.Left.IsZero() || r.InRosterGrace // or is still catching up
-	if v.state != OK || r.Policy.Open() || isOutdated { // the members of an open network are free to leave
-		return v
+	if v.state != OK || r.Policy.Open() || n.Roster.Outvoted || !n.Roster.Left.IsZero() {
+		return v // members are free to leave, or this node's roster is not the network's
 	}
 	var texts []string
 	for i := range n.Members {
 		switch m := &n.Members[i]; {
+		case m.LastHeard.IsZero(): // it hasn't gone: this node may have just started, or just admitted it
 		case n.hasProblem(m.Address, Protocol, Settings, DuplicateKey): // that explains its absence
 		case m.State() == members.Offline:
 			texts = append(texts, n.Names.Label(m.Address)+" is offline")
@@ -85,7 +85,7 @@ func checkMembersHeard(r *Report) result {
 	if len(texts) == 0 {
 		return v
 	}
-	// It may be running, and reachable only through others, or this node may have just started.
+	// It may be running, and reachable only through others.
 	return warning("%s", Named(texts, "; ")).withRemedy(
 		"If the member is stopped, start it. Otherwise check again in a minute: its next status heartbeat clears this.")
 }

@@ -58,6 +58,7 @@ func TestMissingMemberIsAProblemAtOnce(t *testing.T) {
 	}{
 		"just gone":      {func(*health.Report) {}, "is offline"},
 		"gone for long":  {problem(health.Silent, 0, 3), "silent of a member"},
+		"not heard yet":  {func(r *health.Report) { r.Network.Members[3].LastHeard.Time = time.Time{} }, ""},
 		"open network":   {func(r *health.Report) { r.Policy.Roster = nil }, ""},
 		"this node left": {func(r *health.Report) { r.Network.Roster.Left.Time = r.Now }, ""},
 		"outvoted":       {func(r *health.Report) { r.Network.Roster.Outvoted = true }, ""},
@@ -66,7 +67,7 @@ func TestMissingMemberIsAProblemAtOnce(t *testing.T) {
 	} {
 		r := healthyNode()
 		before := r.WithChecks(nil)
-		r.Network.Members[3].Alive = false
+		r.Network.Members[3].Alive, r.Network.Members[3].LastHeard.Time = false, now().Add(-time.Minute)
 		test.change(&r)
 		checks := r.WithChecks(before).Checks
 		got := checks[slices.IndexFunc(checks, func(c health.Check) bool { return c.Name == "members_heard" })]

@@ -13,14 +13,17 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// awaitWarning waits until a check warns on every running member. The readers verify which node it names.
-func (n *network) awaitWarning(name string) {
+// awaitWarning waits until a check warns on every running member, with text in its detail. The readers verify
+// which node it names.
+func (n *network) awaitWarning(name, text string) {
 	for _, p := range n.members() {
 		if !p.running {
 			continue
 		}
 		n.await(p.name+" has a warning in "+name, func() bool {
-			return slices.ContainsFunc(n.alarms(p), func(c health.Check) bool { return c.Name == name })
+			return slices.ContainsFunc(n.alarms(p), func(c health.Check) bool {
+				return c.Name == name && strings.Contains(c.Detail, text)
+			})
 		})
 	}
 }

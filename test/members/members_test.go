@@ -95,7 +95,7 @@ func (n *network) run(changes []change) {
 	n.watch(n.nodes...)
 	if n.fault == oneDown {
 		n.kill(n.faulty())
-		n.awaitWarning("members_heard")
+		n.awaitWarning("members_heard", "last seen") // its heartbeat has expired
 	}
 	for _, c := range changes {
 		n.apply(c)
@@ -134,7 +134,7 @@ func (n *network) apply(c change) {
 	}
 	if n.fault == oneLate {
 		n.awaitRound(outcome.FirstRound.Add(interval))
-		n.awaitWarning("roster")
+		n.awaitWarning("roster", "")
 		n.deliverRoster(n.faulty())
 		n.awaitNoAlarms()
 	}
