@@ -253,3 +253,13 @@ func TestAbsenceWhileOfflineIsExcused(t *testing.T) {
 		}
 	}
 }
+
+// A member that has stopped misses its rounds long before its last heartbeat expires.
+func TestMemberThatHasJustDisconnectedIsNotCalledOnline(t *testing.T) {
+	t.Parallel()
+	n := network("", absent, absent, absent)
+	n.Members[3].LostConnection = true
+	if got := judged(n).Problems; len(got) > 0 {
+		t.Errorf("got %+v, want no problem besides the warning of members_heard", got)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 const (
@@ -33,7 +34,7 @@ func (n *Network) addPriceProblems(suspects [][]*agreement.Verdict, lastOffline 
 			offline[m.Address] = n.Time.Time
 			continue
 		}
-		if m.Address == n.Self { // own_prices and price cover this node
+		if m.Address == n.Self || m.State() == members.JustDisconnected { // other checks cover those
 			continue
 		}
 		for _, kind := range []Kind{Outlier, Absent} {
