@@ -9,7 +9,7 @@
 //
 //  1. Add a Rule to the table in the checks_*.go file for its subject.
 //  2. Write its function below that table. If it can tell causes apart, attach advice for each one.
-//  3. Run UPDATE_DOCS=1 go test ./test/docs to regenerate docs/reference/checks.md.
+//  3. Run UPDATE_DOCS=1 go test ./test/docs to regenerate checks.md and metrics.md in docs/reference.
 //
 // TestEachFaultTriggersExactlyOneCheck fails until it has a case that triggers the new check.
 package health

@@ -1,5 +1,5 @@
-// Package keep owns a node's journal: it writes each certificate before anyone can see it, reads the latest ones back at
-// startup, and prunes the old ones. It may use the store, the history and repair, but doesn't talk to peers.
+// Package keep writes each certificate to the journal before anyone can see it, reads the latest ones back at startup,
+// and prunes the old ones. It may use the store, the history and repair, but doesn't talk to peers.
 package keep
 
 import (

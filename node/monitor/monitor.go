@@ -65,36 +65,3 @@ func (m *Monitor) Departure() *health.Check {
 	}
 	return m.Report().Departure
 }
-
-// snapshot returns the facts that both kinds of node have.
-func (m *Monitor) snapshot() health.Snapshot {
-	now := m.Now()
-	return health.Snapshot{
-		Now:       now,
-		Policy:    m.Policy,
-		Self:      m.Address(),
-		Bootstrap: m.Config.Bootstrap,
-		Settle:    m.Config.SettlePeriod,
-		Flush:     m.Config.FlushInterval,
-		Network:   m.members.Network(now, m.link.Connected(), m.foreignPeers()...),
-		RosterErr: m.RosterErr(),
-		Machine:   m.disk.lastResult(),
-	}
-}
-
-// foreignPeers returns the peers with a different protocol version or network name that are worth reporting.
-func (m *Monitor) foreignPeers() (foreign []members.Foreign) {
-	for _, err := range m.link.Network.Foreign() {
-		if m.Policy.Open() && err.OtherNetwork() {
-			continue // anyone can connect to an open network, even by mistake
-		}
-		address := m.link.AddressOf(err.Peer)
-		foreign = append(foreign, members.Foreign{
-			Address:      address,
-			Protocol:     err.Version,
-			OtherNetwork: err.OtherNetwork(),
-			Text:         err.About(m.Policy.Members().Names().Label(address)),
-		})
-	}
-	return foreign
-}

@@ -18,7 +18,41 @@ import (
 	"github.com/gossip-price/gossip-price/node/link"
 	"github.com/gossip-price/gossip-price/node/repair/gaps"
 	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
+
+// snapshot returns the facts that both kinds of node have.
+func (m *Monitor) snapshot() health.Snapshot {
+	now := m.Now()
+	return health.Snapshot{
+		Now:       now,
+		Policy:    m.Policy,
+		Self:      m.Address(),
+		Bootstrap: m.Config.Bootstrap,
+		Settle:    m.Config.SettlePeriod,
+		Flush:     m.Config.FlushInterval,
+		Network:   m.members.Network(now, m.link.Connected(), m.foreignPeers()...),
+		RosterErr: m.RosterErr(),
+		Machine:   m.disk.lastResult(),
+	}
+}
+
+// foreignPeers returns the peers with a different protocol version or network name that are worth reporting.
+func (m *Monitor) foreignPeers() (foreign []members.Foreign) {
+	for _, err := range m.link.Network.Foreign() {
+		if m.Policy.Open() && err.OtherNetwork() {
+			continue // anyone can connect to an open network, even by mistake
+		}
+		address := m.link.AddressOf(err.Peer)
+		foreign = append(foreign, members.Foreign{
+			Address:      address,
+			Protocol:     err.Version,
+			OtherNetwork: err.OtherNetwork(),
+			Text:         err.About(m.Policy.Members().Names().Label(address)),
+		})
+	}
+	return foreign
+}
 
 // Node holds the parts that only a gossip node has.
 type Node struct {
