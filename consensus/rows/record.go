@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -180,12 +181,15 @@ func parseProof(text string) (proof []signing.Digest, err error) {
 	return proof, err
 }
 
-// listAsJSON converts a list as pandas writes it in CSV, such as ['0x12'], to JSON.
+// quotedOrHex matches a string in single quotes, or a hex value without quotes.
+var quotedOrHex = regexp.MustCompile(`'(\w*)'|(0x\w*)`)
+
+// listAsJSON converts a list as pandas or DuckDB writes it in CSV, such as ['0x12'] or [0x12], to JSON.
 func listAsJSON(text string) []byte {
 	if strings.Contains(text, `"`) {
 		return []byte(text)
 	}
-	return []byte(strings.ReplaceAll(text, "'", `"`))
+	return quotedOrHex.ReplaceAll([]byte(text), []byte(`"$1$2"`))
 }
 
 // requiredColumns are the columns needed for verification.

@@ -40,7 +40,6 @@ func TestLossyExportsFailWithAHint(t *testing.T) {
 	for name, want := range map[string]string{
 		"duckdb-csv.csv":       "forged or an export tool rounded the price",
 		"duckdb-box.txt":       "duckdb -csv",
-		"duckdb-json.csv":      "all_varchar=true",
 		"pandas-local.csv":     "or the time zone",
 		"pandas-values.json":   "orient='records'",
 		"psql-german.csv":      "PGDATESTYLE=ISO",

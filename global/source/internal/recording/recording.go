@@ -114,18 +114,24 @@ func (r *recording) selectPair() error {
 	return nil
 }
 
-// findSymbol returns the plainSymbol that the file uses for the pair: its own name, or else the only one of the names
-// that exchanges give it, as ETHUSDT, ETHUSDC, XETHZUSD and ETH for ETH-USD. Only whole names match, unlike STETHUSD.
+// findSymbol returns the plainSymbol that the file uses for the pair: its own name, or else the only one that exchanges
+// give it, such as ETHUSDT, COINBASE:ETHUSD, XETHZUSD or ETH for ETH-USD. A name that only ends alike, such as
+// STETHUSD, is another coin's.
 func (r *recording) findSymbol() (string, error) {
-	isAbsent := func(symbol string) bool {
-		return !slices.ContainsFunc(r.rows, func(row *row) bool { return plainSymbol(row.symbol) == symbol })
-	}
 	own, quote := plainSymbol(string(r.pair)), plainSymbol(r.pair.Quote())
-	if !isAbsent(own) {
-		return own, nil
-	}
 	base := strings.TrimSuffix(own, quote)
-	found := slices.DeleteFunc([]string{own + "t", own + "c", "x" + base + "z" + quote, base}, isAbsent)
+	var found []string // at most two
+	for _, row := range r.rows {
+		symbol := plainSymbol(row.symbol)
+		if symbol == own {
+			return own, nil
+		}
+		name := plainSymbol(row.symbol[strings.Index(row.symbol, ":")+1:]) // without an exchange's name
+		isAlike := strings.HasPrefix(name, own) || name == base || name == "x"+base+"z"+quote
+		if isAlike && len(found) < 2 && !slices.Contains(found, symbol) {
+			found = append(found, symbol)
+		}
+	}
 	switch first := r.rows[0]; len(found) {
 	case 0:
 		const format = "found %.40q but no rows for %s: choose a pair that is in the file, or remove the pair column"

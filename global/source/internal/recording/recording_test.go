@@ -68,6 +68,8 @@ func TestReadSelectsTheRowsOfThePair(t *testing.T) {
 		"time,symbol,price\n@1,ETHUSD,5\n@1,ETHBTC,1\n@1,ETHFIUSD,2\n@2,ETHUSD,6",
 		"time,symbol,price\n@1,ETHUSDT,5\n@1,ETHBTC,1\n@1,ETHFIUSDT,2\n@1,WBETHUSDT,3\n@2,ETHUSDT,6",
 		"time,ticker,price\n@1,XETHZUSD,5\n@2,XETHZUSD,6",
+		"time,symbol,price\n@1,COINBASE:ETHUSD,5\n@1,COINBASE:STETHUSD,1\n@2,COINBASE:ETHUSD,6",
+		"time,symbol,price\n@1,ETH-USDT-SWAP,5\n@2,ETH-USDT-SWAP,6",
 		"time,coin,price\n@1,ETH,5\n@1,BTC,90\n@2,ETH,6",
 	)
 }
