@@ -163,15 +163,16 @@ func (o DayOrder) parseYearLast(text string) (time.Time, error) {
 	}
 	dayFirst, dayFirstErr := DayFirst.parseYearLast(text)
 	monthFirst, monthFirstErr := MonthFirst.parseYearLast(text)
+	isDayFirst, isMonthFirst := dayFirstErr == nil, monthFirstErr == nil
 	year := text[strings.LastIndexByte(text, '/')+1:]
 	switch {
-	case dayFirstErr != nil && monthFirstErr != nil:
+	case !isDayFirst && !isMonthFirst:
 		return time.Time{}, errInvalidDate
 	case len(year) < len("2006"):
 		return time.Time{}, malformedf("a two-digit year is %w: want a date such as 2026-12-23", ErrAmbiguous)
-	case dayFirstErr != nil:
+	case !isDayFirst:
 		return monthFirst, nil
-	case monthFirstErr != nil || dayFirst.Equal(monthFirst):
+	case !isMonthFirst || dayFirst.Equal(monthFirst):
 		return dayFirst, nil
 	default:
 		return time.Time{}, malformedf("day and month are %w: want %s or %s",
