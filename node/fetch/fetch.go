@@ -13,7 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-// Source provides prices. node.Source has its contract.
+// Source provides prices. The comment on node.Source says what Fetch must do.
 type Source interface {
 	Fetch(ctx context.Context, pairs []price.Pair, found func(price.Quote)) error
 }
