@@ -215,18 +215,18 @@ func (p *Policy) checkSupport(r *Report) error {
 		}
 	}
 	for pair, seen := range pricesByPair(r.Observations, r.pairs) {
-		if !p.supported(pair, seen, term.Quorum) {
+		if !p.supported(r.Round, pair, seen, term.Quorum) {
 			return ignored("report has a pair without quorum support")
 		}
 	}
 	return nil
 }
 
-// supported reports whether the median of a pair's observed prices is within the pair's bounds, and at least quorum of
-// those prices agree with it (rule 4.5).
-func (p *Policy) supported(pair price.Pair, seen []price.Price, quorum int) bool {
+// supported reports whether the median of a pair's observed prices is within the pair's bounds and cap, and at least
+// quorum of those prices agree with it (rule 4.5).
+func (p *Policy) supported(round Round, pair price.Pair, seen []price.Price, quorum int) bool {
 	median := price.LowerMedian(seen)
-	if p.Limits[pair].Check(median) != nil {
+	if p.Limits[pair].CheckMedian(median, round.Start()) != nil {
 		return false
 	}
 	limit := p.AgreementLimitOf(pair)

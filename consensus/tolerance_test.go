@@ -60,6 +60,10 @@ func TestPairLimitsNarrowTheAgreement(t *testing.T) {
 	t.Parallel()
 	const self = 2
 	bound := func(text string) price.Price { return quotes(t, "ETH-USD "+text+"\n")[0].Price }
+	const year = 365 * 24 * 60 * 60
+	capped := func(initial string, age int64) map[price.Pair]price.Limits {
+		return map[price.Pair]price.Limits{"ETH-USD": {Cap: price.Cap{Initial: bound(initial), Growth: 250_000, From: start().Unix() - age}}}
+	}
 	for name, test := range map[string]struct {
 		limits map[price.Pair]price.Limits
 		signs  bool
@@ -71,6 +75,10 @@ func TestPairLimitsNarrowTheAgreement(t *testing.T) {
 		"a min":           {map[price.Pair]price.Limits{"ETH-USD": {Bounds: price.Bounds{Min: bound("0.86")}}}, false},
 		"a min that fits": {map[price.Pair]price.Limits{"ETH-USD": {Bounds: price.Bounds{Min: bound("0.85")}}}, true},
 		"a max":           {map[price.Pair]price.Limits{"ETH-USD": {Bounds: price.Bounds{Max: bound("0.84")}}}, false},
+		"a cap":           {capped("0.849999999999999999", 0), false},
+		"a cap that fits": {capped("0.85", 0), true},
+		"a grown cap":     {capped("0.68", year), true},
+		"a second short":  {capped("0.68", year-1), false},
 	} {
 		g := newGroup(t, 4, 3)
 		g.policy.QuorumTolerance, g.policy.Limits = 200_000, test.limits

@@ -92,7 +92,9 @@ sources:
     pair: SDAI-DAI
     decimals: 18
     min: 1
-    max: 1.4 # raise it as yield accrues
+    cap: 1.4 # set it just above the rate at cap_from
+    cap_growth: 15% # a year; keep it above the vault's yield
+    cap_from: 2027-01-01
 
   # Apple shares from Twelve Data. Set TWELVE_DATA_API_KEY. The pair is halted while the market is closed.
   # https://twelvedata.com/docs

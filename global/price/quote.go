@@ -9,6 +9,8 @@ import (
 type Quote struct {
 	Pair  Pair
 	Price Price // zero if the sources gave no usable price; Sources has the reasons
+	// Uncapped is zero unless Price is the pair's cap. It is then the price that the cap replaced.
+	Uncapped Price
 	// At is when the source's response was received, in UTC. If it is zero, the node publishes no observation.
 	At time.Time
 	// Recorded is true if the source reports that it is replaying recorded prices.
@@ -46,6 +48,8 @@ type SourcePrice struct {
 	Err    error         // why there is no price
 	// Conversion is set if the source quotes in another currency. Price is then the converted price.
 	Conversion *Conversion
+	// Uncapped is zero unless the source's cap applies. It is then the price that the cap replaced, before any conversion.
+	Uncapped Price
 	// Steady is true if the price may stay the same for hours, like a fund's NAV or a staking rate.
 	Steady bool
 	// Reused is true if the result is from an earlier fetch, because the source has a refresh.

@@ -46,6 +46,9 @@ func (f *fetch) inputOf(r route) rules.Input {
 	}
 	result.Source = r.source.Name
 	result.WasUnlisted = r.listing.wasUnlisted
+	if custom := r.source.custom; custom != nil { // only now, because a reused response may be from an earlier round
+		result.Cap = custom.Cap.At(f.roundStart())
+	}
 	in := rules.Input{
 		Result:    result,
 		Market:    r.listing.pair,

@@ -23,7 +23,7 @@ func (m *Market) FetchAtStartup(
 	ctx context.Context, pairs, tested []price.Pair, found func(price.Quote),
 ) (old []price.Pair, _ error) {
 	f := m.fetchPairs(ctx, pairs)
-	nextRound := floor(f.planned, m.Interval).Add(m.Interval)
+	nextRound := f.roundStart().Add(m.Interval)
 	for l := range f.results {
 		l.reusable.retryBy(nextRound)
 	}
@@ -69,7 +69,7 @@ func (f *fetch) isBetweenPublications(fd *feed) bool {
 // metMaxAgeInRound reports whether a route's latest response met max_age at some time in this round. A source that is
 // always delayed by less than max_age plus the round's age looks the same, so the node still warns about it.
 func (f *fetch) metMaxAgeInRound(r route) bool {
-	return r.source.custom != nil && floor(f.planned, f.Interval).Sub(r.listing.priceTime) <= r.source.custom.MaxAge
+	return r.source.custom != nil && f.roundStart().Sub(r.listing.priceTime) <= r.source.custom.MaxAge
 }
 
 func isOld(r rules.Result) bool {

@@ -13,8 +13,13 @@ import (
 	"github.com/gossip-price/gossip-price/test/message"
 )
 
-// sourcesCheck runs doctor with a feeds file in which API stands for a mock's URL, and returns its sources check.
 func sourcesCheck(t *testing.T, file string, pairs ...price.Pair) health.Check {
+	t.Helper()
+	return runWithFeeds(t, file, pairs...)["sources"]
+}
+
+// runWithFeeds runs doctor with a feeds file in which API stands for a mock's URL.
+func runWithFeeds(t *testing.T, file string, pairs ...price.Pair) map[string]health.Check {
 	t.Helper()
 	api := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = fmt.Fprint(w, `{"nav": 104.27, "rate": 1.15, "one": 1, "USD": 0.00001234}`)
@@ -30,7 +35,7 @@ func sourcesCheck(t *testing.T, file string, pairs ...price.Pair) health.Check {
 			t.Fatal(err)
 		}
 	}
-	return run(t, cfg)["sources"]
+	return run(t, cfg)
 }
 
 func TestBoundsAreAdvisedForSingleSource(t *testing.T) {
@@ -56,6 +61,10 @@ func TestBoundsAreAdvisedForSingleSource(t *testing.T) {
 		"bounds on the pair": {file: fund + "pairs: {ACME-USD: {sources: [fund], min: 52, max: 210}}", pair: "ACME-USD"},
 		"bounds on the source": {
 			file: fund + "  bounded: {<<: *fund, max: 210}\npairs: {ACME-USD: {sources: [bounded]}}", pair: "ACME-USD",
+		},
+		"a cap on the pair": {file: fund + "pairs: {ACME-USD: {sources: [fund], cap: 210}}", pair: "ACME-USD"},
+		"a cap on the source": {
+			file: fund + "  capped: {<<: *fund, cap: 210}\npairs: {ACME-USD: {sources: [capped]}}", pair: "ACME-USD",
 		},
 		"two sources": {file: fund + "  backup: *fund\npairs: {ACME-USD: {sources: [fund, backup]}}", pair: "ACME-USD"},
 		"converted rate and its leg": {
@@ -127,5 +136,21 @@ pairs: {ACME-USD: {tolerance: 10%%, sources: [%s]}}`
 	}
 	if got := sourcesCheck(t, fmt.Sprintf(file, "a, b, c"), "ACME-USD"); got.Name != "" {
 		t.Errorf("got %+v, want no warning", got)
+	}
+}
+
+func TestCapThatAlreadyAppliesIsAWarning(t *testing.T) {
+	t.Parallel()
+	const file = `
+sources: {pool: {url: 'API', price: $.rate, pair: RETH-ETH, cap: %s}}
+pairs: {RETH-USD: {sources: ['pool:ETH']}, ETH-USD: {cap: %s}}`
+	checks := runWithFeeds(t, fmt.Sprintf(file, "1.1", "3000"), "ETH-USD", "RETH-USD")
+	wantCheck(t, checks["caps"], warning,
+		"2 prices capped: ETH-USD is 3000.5, above its cap of 3000; RETH-ETH from pool is 1.15, above its cap of 1.1")
+	for _, want := range []string{"ETH-USD is 3000\n", "3000.5 is capped at 3000", "RETH-USD is 3300.55\n", "(1.15 is capped at 1.1)"} {
+		wantCheck(t, checks["price"], health.OK, want)
+	}
+	if got, found := runWithFeeds(t, fmt.Sprintf(file, "1.15", "3001"), "ETH-USD", "RETH-USD")["caps"]; found {
+		t.Errorf("got %+v, want no warning below the caps", got)
 	}
 }

@@ -68,7 +68,11 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	if few := health.JudgeOne("sources", snapshot); few.State != health.OK {
 		warnings = slices.Insert(warnings, 0, few)
 	}
-	return append([]health.Check{check, health.JudgeOne("live_prices", snapshot)}, mergeWarnings(warnings)...)
+	checks := append([]health.Check{check, health.JudgeOne("live_prices", snapshot)}, mergeWarnings(warnings)...)
+	if snapshot.Caps = history.DescribeCaps(quotes); len(snapshot.Caps) > 0 {
+		checks = append(checks, health.JudgeOne("caps", snapshot))
+	}
+	return checks
 }
 
 // mergeWarnings combines warnings of the same check, because a check may appear only once.
@@ -141,8 +145,10 @@ func isSame(a, b price.Quote) bool {
 // adviseBounds warns about the pairs and legs that have a single source and no bounds. Only a feeds file can
 // set bounds, so a node without one gets no advice.
 func (e *examination) adviseBounds(quotes []price.Quote) []health.Check {
+	limits := e.cfg.Feeds.Limits()
 	isUnguarded := func(q price.Quote) bool {
-		return e.cfg.Feeds != nil && len(q.Sources) == 1 && !e.cfg.Feeds.HasBounds(history.PairOf(q.Pair), q.Sources[0].Source)
+		hasCap := !limits[q.Pair].Cap.Initial.IsZero() // never for a leg, which has a name of its own
+		return e.cfg.Feeds != nil && len(q.Sources) == 1 && !hasCap && !e.cfg.Feeds.HasBounds(history.PairOf(q.Pair), q.Sources[0].Source)
 	}
 	var pairs, additions []string
 	for _, q := range matching(quotes, isUnguarded) {
@@ -159,7 +165,7 @@ func (e *examination) adviseBounds(quotes []price.Quote) []health.Check {
 	names := health.Named(pairs, ", ")
 	return withAdvice(warned("sources", "only one source and no min or max: %s", names),
 		"If that source returns a wrong price, this node signs it.",
-		"Nothing would stop a wrong price."+history.LegHint(names)+
+		"Nothing would stop a wrong price. A min or max stops the pair, and a cap keeps it at the limit."+history.LegHint(names)+
 			" Add bounds to the feeds file, as narrow as the asset allows:\n  "+health.Named(additions, "\n  "))
 }
 

@@ -76,6 +76,12 @@ func quorumRules() []Rule {
 		Meaning:  "A source is failing, frozen or an outlier, or has delisted a pair; or a pair or leg has too few working sources.",
 		Remedy:   "If the problem persists in a calm market, replace the source in GP_SOURCES or GP_FEEDS.",
 	}, {
+		Name:     "caps",
+		Worst:    Warning,
+		evaluate: checkCaps,
+		Meaning:  "A price is above its cap, so this node uses the cap instead. If the price is right, the asset is underpriced.",
+		Remedy:   "Compare the price with one that you trust. If it is right, raise cap or cap_growth in GP_FEEDS on every node.",
+	}, {
 		Name:     LivePricesCheck,
 		Worst:    Warning,
 		evaluate: checkLivePrices,

@@ -168,6 +168,13 @@ func describeThin(quotes []price.Quote) string {
 		Named(pairs, ", "), len(priced), len(quotes[0].Sources), pairs[0], cmp.Or(strings.Join(priced, ", "), "none"))
 }
 
+func checkCaps(r *Report) result {
+	if len(r.Caps) == 0 {
+		return ok("no price is limited")
+	}
+	return warning("%s capped: %s", global.Plural(len(r.Caps), "price"), Named(r.Caps, "; "))
+}
+
 // devnetNetwork is the network name that the devnet command uses. A devnet ignores GP_PRICEURL.
 const devnetNetwork = "devnet"
 

@@ -35,6 +35,7 @@ type Snapshot struct {
 	Source     Source
 	Sources    []history.SourceState // History.Sources
 	Thin       []price.Quote         // History.Thin
+	Caps       []string              // History.Caps
 
 	RosterErr  error    // why the GP_SIGNERS file could not be applied
 	Journal    error    // why the journal can't be written, such as a full or hung disk

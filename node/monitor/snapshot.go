@@ -78,6 +78,7 @@ func (n *Node) Complete(s *health.Snapshot) {
 	s.LastRounds, s.Halts, s.Overdue = n.History.LastRounds(), n.History.Halts(), n.History.Overdue(s.Now)
 	s.Own = n.History.Own()
 	s.Source, s.Sources, s.Thin = n.Fetches.result(), n.History.Sources(), n.History.Thin()
+	s.Caps = n.History.Caps()
 	s.Journal = n.Keeper.Err()
 	s.Machine.Excess, s.Machine.Missing = n.Janitor.PrivilegeProblems()
 	s.Speed = health.Speed(n.Gauge.Reading())

@@ -33,7 +33,8 @@ type Feed struct {
 	Minimum   int    // sources that must return a price; if 0, only the rule applies
 	Tolerance uint64 // ppm; see GP_MEDIANTOLERANCE
 	Bounds    price.Bounds
-	threshold uint64 // ppm; if 0, GP_DEVIATIONTHRESHOLD applies
+	Cap       price.Cap // applies after Bounds, and never to a leg
+	threshold uint64    // ppm; if 0, GP_DEVIATIONTHRESHOLD applies
 }
 
 // MinTolerant is how many prices a tolerance needs. With fewer, the median could be that of a single wrong source.

@@ -111,7 +111,7 @@ func (p *parser) addEntry(v value) {
 		p.failf(v, "%v", err)
 	}
 	d := &p.document
-	keys := p.fields(v, "sources", "rule", "tolerance", "min_sources", "min", "max", "threshold", "symbols")
+	keys := p.fields(v, slices.Concat([]string{"sources", "rule", "tolerance", "min_sources"}, limitKeys, []string{"threshold", "symbols"})...)
 	feed := Feed{
 		Sources:   slices.Clone(p.Defaults.Sources),
 		Rule:      scalar(d, keys["rule"], ParseRule),
@@ -119,6 +119,7 @@ func (p *parser) addEntry(v value) {
 		Bounds:    p.parseBounds(keys),
 		threshold: scalar(d, keys["threshold"], p.parseThreshold),
 	}
+	feed.Cap = p.parseCap(v, keys, feed.Bounds)
 	if feed.Tolerance > 0 {
 		if feed.Rule == First {
 			p.failf(keys["tolerance"], "it applies only to the median rule: remove it, or change the rule")

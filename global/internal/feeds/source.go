@@ -18,6 +18,7 @@ type Source struct {
 	Pair   price.Pair    // the only market that the source serves; empty if it has placeholders instead
 	MaxAge time.Duration // of the price or the chain's latest block
 	Bounds price.Bounds  // of the source's own price, before any conversion
+	Cap    price.Cap     // likewise, and applied after Bounds
 	// Refresh is the period for which a response is reused. If it is 0, the source is queried in every attempt.
 	Refresh time.Duration
 	MaxHalt time.Duration // the longest time without a price that a halt can explain
@@ -59,7 +60,7 @@ func (p *parser) kindOf(v value) sourceKind {
 }
 
 // sharedKeys are the keys that every kind of source takes.
-var sharedKeys = []string{"headers", "max_age", "refresh", "pair", "min", "max"}
+var sharedKeys = append([]string{"headers", "max_age", "refresh", "pair"}, limitKeys...)
 
 // keys returns the keys that a kind of source takes besides sharedKeys.
 func (k sourceKind) keys() []string {
@@ -95,6 +96,7 @@ func (p *parser) addSource(v value) {
 		Pair:     scalar(&p.document, keys["pair"], input.Pair),
 		Bounds:   p.parseBounds(keys),
 	}
+	s.Cap = p.parseCap(v, keys, s.Bounds)
 	p.parseDurations(keys, s)
 	switch kind {
 	case apiSource:
@@ -111,6 +113,12 @@ func (p *parser) addSource(v value) {
 // addExchange parses a member of the sources section that is named after a built-in exchange.
 func (p *parser) addExchange(v value, name string) {
 	keys := p.members(v, maxItems)
+	isCap := func(key value) bool { return key.name == "cap" }
+	isCustom := func(key value) bool { return key.name == "url" || key.name == "rpc" }
+	if i := slices.IndexFunc(keys, isCap); i >= 0 && !slices.ContainsFunc(keys, isCustom) {
+		p.failf(keys[i], "a built-in exchange has no cap: under pairs, add a line such as 'USDC-USD: {cap: 1.04}'")
+		return
+	}
 	if len(keys) != 1 || keys[0].name != "max_age" || p.file.maxAges[name] != 0 {
 		p.failf(v, "there already is a source with this name: choose another, or set only the exchange's max_age")
 		return

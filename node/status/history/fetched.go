@@ -15,12 +15,14 @@ type fetched struct {
 	// These are parallel to results, or nil if no result has one.
 	errs        []error
 	conversions []*price.Conversion
+	uncapped    []price.Price
 }
 
 type fetchedPair struct {
 	pair     price.Pair
 	sources  []string // names; shared with the previous pair if they are the same
 	price    price.Price
+	uncapped price.Price
 	err      error
 	first    int32 // index of the first result
 	recorded bool
@@ -49,7 +51,7 @@ func newFetched(quotes []price.Quote) fetched {
 				names = append(names, s.Source)
 			}
 		}
-		f.pairs = append(f.pairs, fetchedPair{q.Pair, names, q.Price, q.Err, int32(len(f.results)), q.Recorded})
+		f.pairs = append(f.pairs, fetchedPair{q.Pair, names, q.Price, q.Uncapped, q.Err, int32(len(f.results)), q.Recorded})
 		for k := range q.Sources {
 			f.add(&q.Sources[k])
 		}
@@ -59,24 +61,29 @@ func newFetched(quotes []price.Quote) fetched {
 
 func (f *fetched) add(s *price.SourcePrice) {
 	if s.Err != nil {
-		if f.errs == nil {
-			f.errs = make([]error, cap(f.results))
-		}
-		f.errs[len(f.results)] = s.Err
+		setNext(f, &f.errs, s.Err)
 	}
 	if s.Conversion != nil {
-		if f.conversions == nil {
-			f.conversions = make([]*price.Conversion, cap(f.results))
-		}
-		f.conversions[len(f.results)] = s.Conversion
+		setNext(f, &f.conversions, s.Conversion)
+	}
+	if !s.Uncapped.IsZero() {
+		setNext(f, &f.uncapped, s.Uncapped)
 	}
 	f.results = append(f.results, sourceResult{price: s.Price, took: s.Took})
+}
+
+// setNext sets the next result's value in a list that is parallel to the results, and creates that list if it is nil.
+func setNext[T any](f *fetched, list *[]T, value T) {
+	if *list == nil {
+		*list = make([]T, cap(f.results))
+	}
+	(*list)[len(f.results)] = value
 }
 
 // quote reconstructs the quote for pair i from the retained fields.
 func (f *fetched) quote(i int) price.Quote {
 	p := &f.pairs[i]
-	q := price.Quote{Pair: p.pair, Price: p.price, Err: p.err, Recorded: p.recorded}
+	q := price.Quote{Pair: p.pair, Price: p.price, Uncapped: p.uncapped, Err: p.err, Recorded: p.recorded}
 	for k, name := range p.sources {
 		at := int(p.first) + k
 		s := price.SourcePrice{Source: name, Price: f.results[at].price, Took: f.results[at].took}
@@ -85,6 +92,9 @@ func (f *fetched) quote(i int) price.Quote {
 		}
 		if f.conversions != nil {
 			s.Conversion = f.conversions[at]
+		}
+		if f.uncapped != nil {
+			s.Uncapped = f.uncapped[at]
 		}
 		q.Sources = append(q.Sources, s)
 	}

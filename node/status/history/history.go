@@ -52,6 +52,7 @@ type History struct {
 	decided map[consensus.Round][]agreement.Verdict
 
 	sources sourceTrackers
+	capped  map[price.Pair]price.Quote // the pairs whose latest quote involves a cap; bounded by GP_PAIRS
 }
 
 // NewWithClock returns an empty History. now is the node's wall clock, and must not call back into the
@@ -66,6 +67,7 @@ func NewWithClock(policy consensus.Policy, self signing.Address, now func() time
 		began:       policy.RoundAt(started),
 		newest:      make([]newestRounds, len(policy.Pairs)),
 		evictedRows: map[price.Pair]priceRow{},
+		capped:      map[price.Pair]price.Quote{},
 		sources:     sourceTrackers{thin: map[price.Pair]thinPair{}},
 	}
 }

@@ -256,7 +256,7 @@ func (h *History) describeCertified(a *attempt, v *agreement.Verdict) Price {
 
 // whyMissing describes the first step at which an attempt failed for a pair.
 func (h *History) whyMissing(v *agreement.Verdict) string {
-	outOfBounds := h.policy.Limits[v.Pair].Check(v.Median)
+	outOfBounds := h.policy.Limits[v.Pair].CheckMedian(v.Median, v.Round.Start())
 	switch {
 	case v.Priced == 0:
 		return "this node has no observations of this pair"

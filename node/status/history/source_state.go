@@ -119,6 +119,8 @@ func (s *sourceTracker) recordResult(round consensus.Round, q *price.Quote, sour
 	switch {
 	case source.Steady, r.halted, r.isUnlisted(): // the price isn't expected to move
 		r.last = lastPrice{}
+	case !source.Uncapped.IsZero(): // a cap doesn't move, but the price behind it should
+		s.recordPrice(&r.last, source.Uncapped, round)
 	case source.Conversion != nil: // a moving leg would hide a frozen market
 		s.recordPrice(&r.last, source.Conversion.Price, round)
 	default:

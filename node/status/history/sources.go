@@ -20,7 +20,17 @@ type PairSources struct {
 	Recorded bool           `json:"recorded,omitempty"` // the prices are replayed, not live
 	Error    string         `json:"error,omitempty"`    // why the responses gave no price, such as a disagreement
 	Halted   bool           `json:"halted,omitempty"`   // Error is a halt, such as a closed market
+	Capped   *Capped        `json:"capped,omitempty"`   // set if the pair's cap applies
 }
+
+// Capped is a cap that applies, and the higher price that it replaces.
+type Capped struct {
+	Cap      price.Price `json:"cap"`
+	Uncapped price.Price `json:"uncapped"`
+}
+
+// String formats both prices, as in "1.5 is capped at 1.2".
+func (c *Capped) String() string { return fmt.Sprintf("%s is capped at %s", c.Uncapped, c.Cap) }
 
 // SourceAnswer is one source's response for a pair.
 type SourceAnswer struct {
@@ -37,6 +47,8 @@ type SourceAnswer struct {
 	Excused bool `json:"excused,omitempty"`
 	// Conversion is set if the source quotes in another currency. Price is then the converted price.
 	Conversion *Conversion `json:"conversion,omitempty"`
+	// Capped is set if the source's cap applies. Its prices are those before any conversion.
+	Capped *Capped `json:"capped,omitempty"`
 }
 
 // Conversion holds the two parts of a converted price. Price is divided by LegPrice if both pairs have the same
@@ -73,6 +85,9 @@ func (p PairSources) Join(separator string) string {
 		if a.Price != nil {
 			text = fmt.Sprintf("%s %s in %d ms", a.Label(), a.Price, a.Ms)
 		}
+		if a.Capped != nil {
+			text += fmt.Sprintf(" (%s)", a.Capped)
+		}
 		if a.Price != nil && a.Conversion != nil {
 			text += fmt.Sprintf(" (%s)", a.Conversion)
 		}
@@ -85,6 +100,9 @@ func (p PairSources) Join(separator string) string {
 	}
 	if p.Error != "" && !p.Halted { // a source has already reported the halt
 		texts = append(texts, "so no price: "+p.Error)
+	}
+	if p.Capped != nil {
+		texts = append(texts, "the resulting price of "+p.Capped.String())
 	}
 	return strings.Join(texts, separator)
 }
@@ -103,6 +121,7 @@ func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
 	a := h.ensureAttempt(wanted)
 	a.fetched = newFetched(quotes)
 	h.recordHalts(a, quotes)
+	h.recordCaps(quotes)
 	h.rejudge(a.Round)
 	h.trimMemory(a)
 
@@ -153,6 +172,9 @@ func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
 		p.Error = q.Err.Error()
 		p.Halted = errors.Is(q.Err, price.ErrHalted)
 	}
+	if !q.Uncapped.IsZero() {
+		p.Capped = &Capped{Cap: q.Price, Uncapped: q.Uncapped}
+	}
 	all := mediansOf(&q)
 	for _, s := range q.Sources {
 		far := all.distance(s.Price) > int64(maxDeviation)
@@ -165,6 +187,7 @@ func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
 		if c := s.Conversion; c != nil {
 			a.Conversion = &Conversion{c.Pair, nilIfZero(c.Price), c.Leg.Pair, nilIfZero(c.Leg.Price)}
 		}
+		a.Capped = capOf(&s)
 		p.Answers = append(p.Answers, a)
 	}
 	for i, a := range p.Answers {
@@ -199,7 +222,8 @@ func mediansOf(q *price.Quote) medians {
 	}
 	// A wrong leg can put most sources in the wrong, so their median would blame the right ones.
 	if isConverted && !q.Price.IsZero() {
-		return medians{lower: q.Price, upper: q.Price, prices: len(prices)}
+		decided := cmp.Or(q.Uncapped, q.Price)
+		return medians{lower: decided, upper: decided, prices: len(prices)}
 	}
 	if len(prices) == 0 {
 		return medians{}

@@ -14,6 +14,8 @@ type Result struct {
 	// Books widen in a crash, so the rules still use it: it can contradict a price, and a median's tolerance can
 	// accept its midpoint.
 	wide book
+	// Cap is the source's cap in this round, in its own currency, or zero.
+	Cap price.Price
 	// WasUnlisted is true if the source's latest response didn't list the pair. It then has no vote while it is down.
 	WasUnlisted bool
 }

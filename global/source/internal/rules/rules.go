@@ -48,10 +48,11 @@ type Pricer struct {
 func (pr *Pricer) Quote(inputs []Input, ppm uint64) *Quote {
 	q := &Quote{Quote: price.Quote{Pair: pr.Pair}, Results: make([]Result, len(inputs))}
 
-	// 1. Convert each result to the pair's currency (convert.go).
+	// 1. Apply each source's cap, and convert its result to the pair's currency (convert.go).
 	for i := range inputs {
 		in := &inputs[i]
 		q.Results[i] = in.Result
+		q.Results[i].Price, q.Results[i].Uncapped = in.Price.Capped(in.Cap)
 		if in.Leg != nil {
 			convert(&q.Results[i], in.Market, in.Leg)
 		}

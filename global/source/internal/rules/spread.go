@@ -35,7 +35,9 @@ func isWide(s Result) bool { return s.wide != book{} }
 // bidAndAsk returns the bid and ask of a wide book in the pair's currency. For any other result, both are its price.
 func bidAndAsk(s Result) (bid, ask price.Price) {
 	if isWide(s) {
-		return converted(s.wide.bid, s.Conversion), converted(s.wide.ask, s.Conversion)
+		bid, _ = s.wide.bid.Capped(s.Cap)
+		ask, _ = s.wide.ask.Capped(s.Cap)
+		return converted(bid, s.Conversion), converted(ask, s.Conversion)
 	}
 	return s.Price, s.Price
 }
@@ -66,6 +68,7 @@ func withSpreadUpTo(s Result, ppm uint64) Result {
 		return s
 	}
 	mid := s.wide.bid.Middle(s.wide.ask).Div(one, ConvertedDigits) // halving can add a digit
+	mid, s.Uncapped = mid.Capped(s.Cap)
 	s.Price, s.wide, s.Err = converted(mid, s.Conversion), book{}, nil
 	if c := s.Conversion; c != nil {
 		s.Conversion = &price.Conversion{Pair: c.Pair, Price: mid, Leg: c.Leg}
