@@ -5,17 +5,21 @@ import {Ownable, Ownable2Step} from "@openzeppelin/contracts/access/Ownable2Step
 import {Hashes} from "@openzeppelin/contracts/utils/cryptography/Hashes.sol";
 import {MerkleProof} from "@openzeppelin/contracts/utils/cryptography/MerkleProof.sol";
 
+import {HISTORY_SIZE} from "./BaseFeed.sol";
+import {Feeds} from "./Feeds.sol";
+import {Head, FEED, OBSERVED_AT, PAUSED} from "./Head.sol";
 import {History} from "./History.sol";
 import {IGossipPrice} from "./IGossipPrice.sol";
 import {Terms} from "./Terms.sol";
 
 /// @title On-chain price oracle for one gossip-price network
 /// @notice Verifies and stores prices signed by a quorum of the network's members. IGossipPrice documents the
-/// functions that anyone can call. The owner manages the signers with `configure`, `schedule` and `revoke`.
+/// functions that anyone can call. The owner manages the signers with `configure`, `schedule` and `revoke`, and
+/// the pairs with `addFeed`, `pause` and `resume`.
 /// @dev docs/internals/protocol.md specifies the EIP-712 messages that members sign.
-contract GossipPrice is IGossipPrice, Ownable2Step {
+contract GossipPrice is IGossipPrice, Ownable2Step, Feeds {
     using History for History.Ring;
-    using History for History.Head;
+    using History for Head;
     using Terms for Term;
     using Terms for Term[];
 
@@ -39,6 +43,10 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     uint32 private _maxAge;
     uint32 private _epoch; // incremented by revoke, which invalidates all stored prices
     uint32 private _signersEpoch; // the last epoch that invalidated all earlier reports too
+
+    /// @notice The account that can pause a pair, besides the owner. Zero means that there is none.
+    address public guardian;
+    uint64 private _revokedAt; // timestamp of the block of the last revoke, or 0
 
     mapping(bytes32 pairHash => History.Ring) private _rings;
 
@@ -86,7 +94,8 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     }
 
     /// @notice Clears all stored prices, then does the same as `configure`. Use it if a quorum's keys were
-    /// stolen. Consumers get no price for a pair until the block after its next update.
+    /// stolen. Consumers get no price for a pair until the block after its next update. Paused pairs
+    /// stay paused.
     /// @dev If the remaining signers still form a quorum, their old reports stay valid, so the next price must
     /// not have been observed before the cleared one. Otherwise that rule would only let a forged timestamp
     /// delay the new signers' first price.
@@ -95,9 +104,60 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     /// @param maxAge See `configure`.
     function revoke(address[] calldata signers, uint8 quorum, uint32 maxAge) external onlyOwner {
         _epoch++;
+        _revokedAt = uint64(block.timestamp);
+        _emptyAllFeeds();
         if (!terms().includeQuorum(signers, quorum)) _signersEpoch = _epoch;
         emit Revoked();
         _configure(signers, quorum, maxAge);
+    }
+
+    /// @notice Creates a Chainlink-compatible feed, and links it to the pair, so that every update also writes
+    /// to the feed. `feedOf` returns its address.
+    /// @dev A pair has one linked feed. An earlier one, which must have other decimals, keeps working, but
+    /// becomes as expensive to read as an unlinked feed.
+    /// @param pair The pair's name, such as "ETH-USD".
+    /// @param decimals The number of decimals in the feed's answers, at most 18.
+    function addFeed(string calldata pair, uint8 decimals) external onlyOwner {
+        History.Ring storage ring = _ring(pair);
+        uint256 earlier = ring.head.get(FEED);
+        if (earlier != 0 && _feed(earlier).decimals() == decimals) revert FeedExists();
+        _emptyFeed(earlier);
+        uint16 number = _createFeed(pair, decimals);
+        ring.head = ring.head.set(FEED, number);
+        ring.grow(HISTORY_SIZE);
+        Head head = _head(ring);
+        Entry memory entry;
+        if (!head.isPaused()) entry = ring.newestEntry(head);
+        _copyTo(number, entry);
+        emit FeedAdded(bytes32(bytes(pair)), address(_feed(number)), decimals);
+    }
+
+    /// @notice Names the account that can call `pause`, and nothing else. Pass zero to have none.
+    function setGuardian(address guardian_) external onlyOwner {
+        guardian = guardian_;
+        emit GuardianSet(guardian_);
+    }
+
+    /// @notice Immediately hides a pair's prices from consumers, until the owner calls `resume`. Only the
+    /// guardian and the owner can call this function.
+    /// @dev `update` keeps storing the pair, so batches still succeed, and `newest` shows whether the price has
+    /// recovered.
+    function pause(string calldata pair) external {
+        if (msg.sender != guardian) _checkOwner();
+        History.Ring storage ring = _ring(pair);
+        ring.head = ring.head.set(PAUSED, 1);
+        _emptyFeed(ring.head.get(FEED));
+        emit Paused(bytes32(bytes(pair)));
+    }
+
+    /// @notice Ends a pair's pause, and clears its prices. Consumers get no price until one is stored that was
+    /// observed after this block. Otherwise anyone could push the wrong price again.
+    function resume(string calldata pair) external onlyOwner {
+        History.Ring storage ring = _ring(pair);
+        Head head = _head(ring);
+        if (!head.isPaused()) revert NotPaused();
+        ring.resume(head);
+        emit Resumed(bytes32(bytes(pair)));
     }
 
     /// @inheritdoc IGossipPrice
@@ -106,19 +166,20 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         bytes32[] memory ids = new bytes32[](prices.length);
         Entry memory entry = Entry(0, report.round, report.observedAt);
         address proposer = report.proposer;
-        (uint32 epoch, uint32 signersEpoch) = (_epoch, _signersEpoch);
+        (uint256 epoch, uint256 signersEpoch) = (_epoch, _signersEpoch);
         bool stored;
         for (uint256 i = 0; i < prices.length; i++) {
             Price calldata p = prices[i];
-            bytes calldata pair = bytes(p.pair);
-            bytes32 pairHash = keccak256(pair);
+            string calldata pair = p.pair;
+            bytes32 pairHash = _hash(pair);
             entry.price = p.price;
             ids[i] = _id(pairHash, entry, proposer);
             History.Ring storage ring = _rings[pairHash];
-            History.Head memory head = ring.loadHead(epoch, signersEpoch);
+            Head head = ring.loadHead(epoch, signersEpoch);
             if (head.isOlderThan(entry)) {
                 ring.add(head, entry);
-                emit PriceStored(bytes32(pair), entry.price, entry.round, entry.observedAt);
+                if (!head.isPaused()) _copyTo(head.get(FEED), entry);
+                emit PriceStored(bytes32(bytes(pair)), entry.price, entry.round, entry.observedAt);
                 stored = true;
             }
         }
@@ -145,7 +206,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     /// @inheritdoc IGossipPrice
     function tryLatest(string calldata pair) public view returns (bool found, Entry memory entry) {
         History.Ring storage ring = _ring(pair);
-        entry = ring.latestEntry(ring.loadHead(_epoch, _signersEpoch));
+        entry = ring.latestEntry(_head(ring));
         found = entry.round > 0;
     }
 
@@ -156,7 +217,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         returns (bool found, Entry memory entry)
     {
         History.Ring storage ring = _ring(pair);
-        entry = ring.entryOf(ring.loadHead(_epoch, _signersEpoch), round);
+        entry = ring.entryOf(_head(ring), round);
         found = entry.round > 0;
     }
 
@@ -166,10 +227,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         view
         returns (uint256 price, uint256 round, uint256 observedAt)
     {
-        if (report.prices.length != 1) revert NoPrice(pair);
-        Entry memory entry = _entry(report, 0);
-        bytes32[] memory ids = new bytes32[](1);
-        ids[0] = _id(keccak256(bytes(pair)), entry, report.proposer);
+        (Entry memory entry, bytes32[] memory ids) = _onlyEntry(pair, report);
         _check(report, ids);
         entry = _entryOrStored(pair, entry);
         return (entry.price, entry.round, entry.observedAt);
@@ -184,7 +242,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         bytes32[] memory pairHashes = new bytes32[](report.prices.length);
         bytes32[] memory ids = new bytes32[](pairHashes.length);
         for (uint256 i = 0; i < ids.length; i++) {
-            pairHashes[i] = keccak256(bytes(report.prices[i].pair));
+            pairHashes[i] = _hash(report.prices[i].pair);
             ids[i] = _id(pairHashes[i], _entry(report, i), report.proposer);
         }
         _check(report, ids);
@@ -195,18 +253,53 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     }
 
     /// @inheritdoc IGossipPrice
+    function verify(string calldata pair, Report calldata report)
+        external
+        view
+        returns (uint256 price, uint256 round, uint256 observedAt)
+    {
+        (Entry memory entry, bytes32[] memory ids) = _onlyEntry(pair, report);
+        History.Ring storage ring = _ring(pair);
+        if (ring.head.isPaused()) revert NoPrice(pair);
+        if (entry.round <= _revokedAt || entry.round <= ring.resumedAt) revert TooOld();
+        _checkNotFuture(entry.round, entry.observedAt);
+        _currentTerm().checkSignatures(_signedDigest(report, ids), report.signatures);
+        return (entry.price, entry.round, entry.observedAt);
+    }
+
+    /// @inheritdoc IGossipPrice
     function newest(string[] calldata pairs) external view returns (Entry[] memory entries) {
         entries = new Entry[](pairs.length);
         for (uint256 i = 0; i < pairs.length; i++) {
             History.Ring storage ring = _ring(pairs[i]);
-            entries[i] = ring.newestEntry(ring.loadHead(_epoch, _signersEpoch));
+            entries[i] = ring.newestEntry(_head(ring));
         }
     }
 
     /// @inheritdoc IGossipPrice
+    function status(string[] calldata pairs) external view returns (Status[] memory statuses) {
+        statuses = new Status[](pairs.length);
+        for (uint256 i = 0; i < pairs.length; i++) {
+            History.Ring storage ring = _ring(pairs[i]);
+            Head head = _head(ring);
+            statuses[i] = Status(ring.newestEntry(head), head.isPaused(), uint64(ring.resumedAt), feedOf(pairs[i]));
+        }
+    }
+
+    /// @inheritdoc IGossipPrice
+    function paused(string calldata pair) external view returns (bool) {
+        return _ring(pair).head.isPaused();
+    }
+
+    /// @inheritdoc IGossipPrice
+    function feedOf(string calldata pair) public view returns (address feed) {
+        uint256 number = _ring(pair).head.get(FEED);
+        if (number != 0) return address(_feed(number));
+    }
+
+    /// @inheritdoc IGossipPrice
     function settings() external view returns (address[] memory signers, uint8 quorum, uint32 maxAge) {
-        Term[] memory all = terms();
-        Term memory term = all[all.indexAt(block.timestamp)];
+        Term memory term = _currentTerm();
         return (term.signers, term.quorum, _maxAge);
     }
 
@@ -227,44 +320,70 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     /// @dev Verifies a report's timestamps, proof and signatures. The caller must compute `ids` from the
     /// prices that it goes on to use.
     function _check(Report calldata report, bytes32[] memory ids) private view {
-        uint256 observedAt = report.observedAt / 1000;
-        if (report.round > block.timestamp || observedAt >= block.timestamp) revert OfTheFuture();
-        if (block.timestamp - observedAt > _maxAge) revert TooOld();
-        bytes32 root = MerkleProof.processMultiProofCalldata(report.proof, report.flags, ids);
-        bytes32 digest = _digest(Hashes.efficientKeccak256(PRICES, root));
-        _termOf(report.round).checkSignatures(digest, report.signatures);
-    }
-
-    function _termOf(uint256 round) private view returns (Term memory) {
-        Term[] memory all = terms();
+        (uint256 round, uint256 observedAt) = (report.round, report.observedAt);
+        (address saved, uint256 maxAge) = (_terms, _maxAge);
+        _checkNotFuture(round, observedAt);
+        if (observedAt / 1000 + maxAge < block.timestamp) revert TooOld();
+        bytes32 digest = _signedDigest(report, ids);
+        Term[] memory all = Terms.load(saved);
         uint256 index = all.indexAt(round);
-        bool isLast = index == all.length - 1;
         // A term expires maxAge after the next one starts. Otherwise its signers could keep signing an old
         // round with a current observedAt forever.
-        if (!isLast && all[index + 1].from + _maxAge <= block.timestamp) revert TooOld();
-        return all[index];
+        if (index + 1 < all.length && all[index + 1].from + maxAge <= block.timestamp) revert TooOld();
+        all[index].checkSignatures(digest, report.signatures);
+    }
+
+    function _checkNotFuture(uint256 round, uint256 observedAt) private view {
+        if (round > block.timestamp || observedAt / 1000 >= block.timestamp) revert OfTheFuture();
+    }
+
+    /// @dev Returns the digest that the members must have signed if the prices with these IDs are genuine.
+    function _signedDigest(Report calldata report, bytes32[] memory ids) private view returns (bytes32) {
+        bytes32 root = MerkleProof.processMultiProofCalldata(report.proof, report.flags, ids);
+        return _digest(Hashes.efficientKeccak256(PRICES, root));
+    }
+
+    function _currentTerm() private view returns (Term memory) {
+        Term[] memory all = terms();
+        return all[all.indexAt(block.timestamp)];
     }
 
     /// @dev Returns the stored price if it is within maxAge and `entry` is not newer. Otherwise returns `entry`.
     function _entryOrStored(string calldata pair, Entry memory entry) private view returns (Entry memory) {
         History.Ring storage ring = _ring(pair);
-        History.Head memory head = ring.loadHead(_epoch, _signersEpoch);
+        Head head = _head(ring);
+        if (head.isPaused()) revert NoPrice(pair);
         if (head.isOlderThan(entry)) return entry;
         Entry memory stored = ring.newestEntry(head);
         if (block.timestamp - stored.observedAt / 1000 <= _maxAge) return stored;
-        if (entry.observedAt < head.observedAt) revert TooOld(); // older than a price that revoke cleared
+        if (entry.observedAt < head.get(OBSERVED_AT)) revert TooOld(); // from before a revoke or resume
         return entry;
     }
 
     function _ring(string calldata pair) private view returns (History.Ring storage) {
-        return _rings[keccak256(bytes(pair))];
+        return _rings[_hash(pair)];
+    }
+
+    function _head(History.Ring storage ring) private view returns (Head) {
+        return ring.loadHead(_epoch, _signersEpoch);
+    }
+
+    /// @dev Returns a report's only price, and the ID that it has as a price of `pair`.
+    function _onlyEntry(string calldata pair, Report calldata report)
+        private
+        view
+        returns (Entry memory entry, bytes32[] memory ids)
+    {
+        if (report.prices.length != 1) revert NoPrice(pair);
+        entry = _entry(report, 0);
+        ids = new bytes32[](1);
+        ids[0] = _id(_hash(pair), entry, report.proposer);
     }
 
     /// @dev Returns a price's ID: its EIP-712 digest, which is a leaf of the signed Merkle tree.
     function _id(bytes32 pairHash, Entry memory entry, address proposer) private view returns (bytes32) {
         if (entry.price == 0) revert ZeroPrice();
-        bytes memory row = abi.encode(PRICE, pairHash, entry.price, entry.round, entry.observedAt, proposer);
-        return _digest(keccak256(row));
+        return _digest(keccak256(abi.encode(PRICE, pairHash, entry, proposer)));
     }
 
     /// @dev Returns the EIP-712 digest. OpenZeppelin's MessageHashUtils compiles only for Cancun, and
@@ -280,12 +399,21 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         }
     }
 
+    /// @dev The same as keccak256(bytes(pair)), which would allocate memory for about 300 more gas.
+    function _hash(string calldata pair) private pure returns (bytes32 pairHash) {
+        assembly ("memory-safe") {
+            let scratch := mload(0x40)
+            calldatacopy(scratch, pair.offset, pair.length)
+            pairHash := keccak256(scratch, pair.length)
+        }
+    }
+
     function _entry(Report calldata report, uint256 index) private pure returns (Entry memory) {
         return Entry(report.prices[index].price, report.round, report.observedAt);
     }
 
     function _indexOf(string calldata pair, bytes32[] memory pairHashes) private pure returns (uint256) {
-        bytes32 pairHash = keccak256(bytes(pair));
+        bytes32 pairHash = _hash(pair);
         for (uint256 i = 0; i < pairHashes.length; i++) {
             if (pairHashes[i] == pairHash) return i;
         }

@@ -63,8 +63,21 @@ interface IGossipPrice {
         address[] signers;
     }
 
+    /// @notice What relays and monitoring need to know about a pair.
+    /// @param newest The same as the result of `newest`. Never trade at this price.
+    /// @param paused The same as the result of `paused`.
+    /// @param resumedAt When the pair was last resumed, in Unix seconds, or 0. `update` skips prices that were
+    /// observed in or before that second.
+    /// @param feed The same as the result of `feedOf`.
+    struct Status {
+        Entry newest;
+        bool paused;
+        uint64 resumedAt;
+        address feed;
+    }
+
     /// @notice Emitted when a price is stored. The price becomes readable in the next block, unless a newer
-    /// price in the same block replaces it.
+    /// price in the same block replaces it, or the pair is paused.
     /// @param pair The pair's name, right-padded with zeros: `bytes32("ETH-USD")`.
     /// @param price The price, with 18 decimals.
     /// @param round The round's start time, in Unix seconds.
@@ -77,13 +90,23 @@ interface IGossipPrice {
     event Scheduled(address[] signers, uint8 quorum, uint64 from);
     /// @notice Emitted when the owner clears all stored prices because some may be forged.
     event Revoked();
+    /// @notice Emitted when the guardian or the owner pauses a pair.
+    event Paused(bytes32 indexed pair);
+    /// @notice Emitted when the owner resumes a pair, which clears its prices.
+    event Resumed(bytes32 indexed pair);
+    /// @notice Emitted when the owner sets the guardian. Zero means that there is none.
+    event GuardianSet(address guardian);
+    /// @notice Emitted when the owner creates a feed and links it to a pair.
+    event FeedAdded(bytes32 indexed pair, address feed, uint8 decimals);
 
-    /// @notice The signers, quorum, maxAge or start time are invalid, or there would be more than 8 terms.
+    /// @notice The signers, quorum, maxAge or start time are invalid, or there would be more than 8 terms or
+    /// 1,000 feeds.
     error BadSettings();
     /// @notice The report is too new for this block's timestamp. Retry in a later block.
     error OfTheFuture();
     /// @notice The prices were observed more than maxAge ago, or their term ended at least maxAge ago. `read`
-    /// and `readMany` also use it for a price observed before one that `revoke` cleared.
+    /// and `readMany` also use it for a price observed before one that `revoke` cleared, or before a `resume`.
+    /// `verify` uses it for a round that started before a `revoke` or `resume`.
     error TooOld();
     /// @notice The report has fewer signatures than the quorum.
     error TooFewSignatures();
@@ -92,12 +115,16 @@ interface IGossipPrice {
     /// @param signer The recovered address, or zero if the signature is malformed.
     error NotASigner(address signer);
     /// @notice None of the report's prices is newer than the stored price for its pair, or than the one that
-    /// `revoke` cleared.
+    /// `revoke` cleared, or than the pair's last `resume`.
     error NothingNew();
-    /// @notice No price is available for the pair.
+    /// @notice No price is available for the pair, or the pair is paused.
     error NoPrice(string pair);
     /// @notice The report contains a price of 0, which an honest member never signs.
     error ZeroPrice();
+    /// @notice Only a paused pair can be resumed.
+    error NotPaused();
+    /// @notice The pair's linked feed has these decimals already.
+    error FeedExists();
 
     /// @notice Returns the newest price stored before the current block. Reverts with `NoPrice` if there is none.
     /// @dev The price can be arbitrarily old: check `observedAt`.
@@ -151,6 +178,21 @@ interface IGossipPrice {
         view
         returns (Entry[] memory entries);
 
+    /// @notice Verifies a report of any age and returns its own price, for settling on a past round.
+    /// @dev The caller must require the exact round that it wants, and keep the first result, because a round
+    /// can have two signed prices. The signatures must be from the current signers, even for an older round,
+    /// because a retired key could sign any date. Reverts with `NoPrice` while the pair is paused, and with
+    /// `TooOld` for a round that started before the last `revoke` or the pair's last `resume`.
+    /// @param pair The pair to verify. The signatures are verified against this name, not the one in the report.
+    /// @param report A report with exactly one price. Otherwise the call reverts with `NoPrice`.
+    /// @return price The price, with 18 decimals.
+    /// @return round The round's start time, in Unix seconds.
+    /// @return observedAt When the members observed the price, in Unix milliseconds. Never later than the block.
+    function verify(string calldata pair, Report calldata report)
+        external
+        view
+        returns (uint256 price, uint256 round, uint256 observedAt);
+
     /// @notice Verifies a report and stores its prices. Anyone can call this function.
     /// @dev A price is stored only if its round is later than the stored price's, and it was not observed
     /// earlier. Reverts with `NothingNew` if no price qualifies.
@@ -167,10 +209,20 @@ interface IGossipPrice {
     function keep(string calldata pair, uint16 prices) external;
 
     /// @notice Returns the stored prices that `update` compares a report with. Intended for relays and monitoring.
-    /// @dev Never trade at these prices: they may have been stored in the current block, by the same transaction.
+    /// @dev Never trade at these prices: they may have been stored in the current block, by the same transaction,
+    /// or their pair may be paused.
     /// @param pairs The pairs to read.
     /// @return entries One price per pair, in the order of `pairs`. An entry is all zeros if there is no price.
     function newest(string[] calldata pairs) external view returns (Entry[] memory entries);
+
+    /// @notice Like `newest`, but also returns each pair's pause and feed.
+    function status(string[] calldata pairs) external view returns (Status[] memory statuses);
+
+    /// @notice Returns whether the pair is paused, in which case consumers get no price for it.
+    function paused(string calldata pair) external view returns (bool);
+
+    /// @notice Returns the address of the pair's linked Chainlink-compatible feed, or zero if it has none.
+    function feedOf(string calldata pair) external view returns (address);
 
     /// @notice Returns the name of the network that signs the prices (its GP_NETWORK).
     function network() external view returns (string memory);

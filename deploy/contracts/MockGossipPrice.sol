@@ -10,8 +10,9 @@ import {IGossipPrice} from "./IGossipPrice.sol";
 /// The differences are:
 /// - A price is readable immediately, not from the next block.
 /// - `setPrice` accepts a price of any age, and discards stored prices that are not older.
-/// - `read`, `readMany` and `update` need signed reports, so they revert.
-/// - `network`, `settings` and `terms` return placeholders, and there are no owner functions.
+/// - `read`, `readMany`, `verify` and `update` need signed reports, so they revert.
+/// - Anyone can call `pause` and `resume`, and there are no other owner functions, so no pair has a linked feed.
+/// - `network`, `settings` and `terms` return placeholders.
 /// - Gas costs differ.
 contract MockGossipPrice is IGossipPrice {
     struct Ring {
@@ -21,6 +22,8 @@ contract MockGossipPrice is IGossipPrice {
         uint256 slot; // position in the real ring buffer, which determines when `keep` takes effect
         uint256 size;
         uint256 reserved;
+        bool paused;
+        uint64 resumedAt;
     }
 
     string private constant UNSUPPORTED = "MockGossipPrice: signed reports are not supported";
@@ -66,6 +69,20 @@ contract MockGossipPrice is IGossipPrice {
         _rings[pair].first = _rings[pair].end;
     }
 
+    /// @notice Hides a pair's prices from consumers.
+    function pause(string calldata pair) external {
+        _rings[pair].paused = true;
+    }
+
+    /// @notice Ends a pause, and removes the pair's price and history.
+    function resume(string calldata pair) external {
+        Ring storage ring = _rings[pair];
+        if (!ring.paused) revert NotPaused();
+        ring.paused = false;
+        ring.resumedAt = uint64(block.timestamp);
+        ring.first = ring.end;
+    }
+
     function keep(string calldata pair, uint16 prices) external override {
         if (prices > _rings[pair].reserved) _rings[pair].reserved = prices;
     }
@@ -77,12 +94,13 @@ contract MockGossipPrice is IGossipPrice {
     }
 
     function tryLatest(string calldata pair) public view override returns (bool found, Entry memory entry) {
-        Ring storage ring = _rings[pair];
-        if (ring.end > ring.first) return (true, ring.entries[ring.end - 1]);
+        if (!_rings[pair].paused) entry = _newest(pair);
+        found = entry.round > 0;
     }
 
     function tryRound(string calldata pair, uint256 round) external view override returns (bool, Entry memory none) {
         Ring storage ring = _rings[pair];
+        if (ring.paused) return (false, none);
         for (uint256 i = ring.end; i > ring.first && round <= ring.entries[ring.end - 1].round; i--) {
             if (ring.entries[i - 1].round <= round) return (true, ring.entries[i - 1]);
         }
@@ -92,8 +110,25 @@ contract MockGossipPrice is IGossipPrice {
     function newest(string[] calldata pairs) external view override returns (Entry[] memory entries) {
         entries = new Entry[](pairs.length);
         for (uint256 i = 0; i < pairs.length; i++) {
-            (, entries[i]) = tryLatest(pairs[i]);
+            entries[i] = _newest(pairs[i]);
         }
+    }
+
+    function status(string[] calldata pairs) external view override returns (Status[] memory statuses) {
+        statuses = new Status[](pairs.length);
+        for (uint256 i = 0; i < pairs.length; i++) {
+            Ring storage ring = _rings[pairs[i]];
+            statuses[i] =
+                Status({newest: _newest(pairs[i]), paused: ring.paused, resumedAt: ring.resumedAt, feed: address(0)});
+        }
+    }
+
+    function paused(string calldata pair) external view override returns (bool) {
+        return _rings[pair].paused;
+    }
+
+    function feedOf(string calldata) external pure override returns (address) {
+        return address(0);
     }
 
     function read(string calldata, Report calldata) external pure override returns (uint256, uint256, uint256) {
@@ -101,6 +136,10 @@ contract MockGossipPrice is IGossipPrice {
     }
 
     function readMany(string[] calldata, Report calldata) external pure override returns (Entry[] memory) {
+        revert(UNSUPPORTED);
+    }
+
+    function verify(string calldata, Report calldata) external pure override returns (uint256, uint256, uint256) {
         revert(UNSUPPORTED);
     }
 
@@ -119,6 +158,11 @@ contract MockGossipPrice is IGossipPrice {
 
     function terms() external pure override returns (Term[] memory) {
         return new Term[](0);
+    }
+
+    function _newest(string calldata pair) private view returns (Entry memory entry) {
+        Ring storage ring = _rings[pair];
+        if (ring.end > ring.first) return ring.entries[ring.end - 1];
     }
 
     /// @dev A pair is two symbols of 1 to 12 uppercase letters or digits, joined by a dash, as in PriceFeed.

@@ -13,6 +13,8 @@ library Terms {
     uint256 private constant MAX_QUORUM = 31;
     /// @dev Every additional term increases the gas cost of each update.
     uint256 private constant MAX_TERMS = 8;
+    /// @dev In a data contract, the array follows a clone's 45 bytes of code and the ABI's 32-byte offset.
+    uint256 private constant ARRAY_START = 77;
 
     /// @dev Stores the terms in a new data contract, and returns the address to pass to `load`.
     function save(IGossipPrice.Term[] memory terms) internal returns (address) {
@@ -20,8 +22,23 @@ library Terms {
         return Clones.cloneWithImmutableArgs(address(0), abi.encode(terms));
     }
 
-    function load(address saved) internal view returns (IGossipPrice.Term[] memory) {
-        return abi.decode(Clones.fetchCloneArgs(saved), (IGossipPrice.Term[]));
+    /// @dev The ABI encoding is laid out like the array in memory, except that it has offsets in place of
+    /// pointers. Replacing those is much cheaper than abi.decode, and safe because `save` wrote the data.
+    function load(address saved) internal view returns (IGossipPrice.Term[] memory terms) {
+        assembly ("memory-safe") {
+            terms := mload(0x40)
+            let size := sub(extcodesize(saved), ARRAY_START)
+            extcodecopy(saved, terms, ARRAY_START, size)
+            mstore(0x40, add(terms, size))
+            let items := add(terms, 0x20)
+            let end := add(items, mul(mload(terms), 0x20))
+            for { let item := items } lt(item, end) { item := add(item, 0x20) } {
+                let term := add(items, mload(item))
+                mstore(item, term)
+                let signers := add(term, 0x40) // the term's third field
+                mstore(signers, add(term, mload(signers)))
+            }
+        }
     }
 
     /// @dev Validates and returns a term. The signers must be nonzero, unique and in ascending order.
@@ -94,23 +111,15 @@ library Terms {
         if (signatures.length < term.quorum) revert IGossipPrice.TooFewSignatures();
         address[] memory signers = term.signers;
         uint256 next = 0; // both lists are sorted, so scanning forward rules out duplicates
-        for (uint256 i = 0; i < signatures.length; i++) {
-            next = _indexAfter(_recover(digest, signatures[i]), signers, next);
-        }
-    }
-
-    /// @dev Searches for `signer` from index `start`, and returns the index after it. Reverts if it is not found.
-    function _indexAfter(address signer, address[] memory signers, uint256 start)
-        private
-        pure
-        returns (uint256)
-    {
         unchecked {
-            for (uint256 i = start; i < signers.length; i++) {
-                if (signers[i] == signer) return i + 1;
+            for (uint256 i = 0; i < signatures.length; i++) {
+                address signer = _recover(digest, signatures[i]);
+                while (true) {
+                    if (next >= signers.length) revert IGossipPrice.NotASigner(signer);
+                    if (signers[next++] == signer) break;
+                }
             }
         }
-        revert IGossipPrice.NotASigner(signer);
     }
 
     /// @dev Plain ecrecover is safe here. An invalid signature recovers to the zero address, which is never a
@@ -121,7 +130,8 @@ library Terms {
         returns (address)
     {
         bytes32 vs = signature.vs;
-        uint8 v = vs >> 255 == 0 ? 27 : 28;
-        return ecrecover(digest, v, signature.r, (vs << 1) >> 1);
+        unchecked {
+            return ecrecover(digest, 27 + uint8(uint256(vs) >> 255), signature.r, (vs << 1) >> 1);
+        }
     }
 }

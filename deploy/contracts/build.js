@@ -8,7 +8,7 @@ const solc = require("solc");
 const settings = {
   evmVersion: "paris",
   viaIR: true,
-  optimizer: { enabled: true, runs: 1000000 },
+  optimizer: { enabled: true, runs: 2000 },
   outputSelection: { "*": { "*": ["abi", "evm.bytecode.object"] } },
 };
 

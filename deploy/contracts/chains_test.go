@@ -1,6 +1,7 @@
 package contracts_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -46,7 +47,7 @@ func TestEveryForkSinceBerlinRunsContractsInSmallBlocks(t *testing.T) {
 			chain := newChain(t)
 			chain.fork, chain.gasLimit = &fork, smallBlock
 			c := chain.gossipPrice(keys, quorum)
-			feed := c.priceFeed("ETH-USD", 8)
+			feed, linked := c.priceFeed("ETH-USD", 8), c.linkedFeed("ETH-USD", 8)
 			round := c.now
 			signed := eth(t, 3000, round, keys[:quorum]...)
 			c.wait(blockTime)
@@ -54,9 +55,11 @@ func TestEveryForkSinceBerlinRunsContractsInSmallBlocks(t *testing.T) {
 			c.expect(done, "update", signed)
 			c.wait(blockTime)
 			feed.expect(roundData(3000_0000_0000, round, round), "latestRoundData")
+			linked.expect(roundData(3000_0000_0000, round, round), "latestRoundData")
 			c.schedule(keys, quorum, c.now.Add(time.Hour))
 			c.expect(done, "revoke", addressesOf(keys), uint8(quorum), maxAgeArgument)
 			feed.expect("NoPrice", "latestRoundData")
+			linked.expect("NoPrice", "latestRoundData")
 		})
 	}
 }
@@ -85,13 +88,30 @@ func TestBytecodeHasOnlyBerlinOpcodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	oracle := newChain(t).gossipPrice(forge.Keys(t, 4), 3)
-	for name, c := range map[string]*contract{"GossipPrice": oracle, "PriceFeed": oracle.priceFeed("ETH-USD", 8)} {
-		constructor, _ := instructions(c.Bytecode)
-		deployed, dataSize := instructions(c.state.GetCode(c.address))
-		if dataSize > maxDataSize {
+	feed := oracle.priceFeed("ETH-USD", 8)
+	oracleCode := oracle.state.GetCode(oracle.address)
+	_, embeddedSize := instructions(oracleCode)
+	// Each contract is a sequence of programs: a constructor is followed by the code that it deploys, and
+	// GossipPrice's code by the constructor of LinkedFeed.
+	for name, program := range map[string]struct {
+		code   []byte
+		isLast bool
+	}{
+		"GossipPrice's constructor": {oracle.Bytecode, false},
+		"GossipPrice":               {oracleCode, false},
+		"LinkedFeed's constructor":  {oracleCode[len(oracleCode)-embeddedSize+1:], false},
+		"LinkedFeed":                {oracle.state.GetCode(oracle.linkedFeed("ETH-USD", 8).address), true},
+		"PriceFeed's constructor":   {feed.Bytecode, false},
+		"PriceFeed":                 {oracle.state.GetCode(feed.address), true},
+	} {
+		opcodes, dataSize := instructions(program.code)
+		if program.isLast && dataSize > maxDataSize {
 			t.Errorf("the last %d bytes of %s weren't scanned, want at most %d", dataSize, name, maxDataSize)
 		}
-		for _, opcode := range append(constructor, deployed...) {
+		if !slices.Contains(opcodes, vm.RETURN) {
+			t.Errorf("the scan of %s ended after %d opcodes, before any RETURN", name, len(opcodes))
+		}
+		for _, opcode := range opcodes {
 			exists := berlin[opcode].HasCost() || opcode == vm.STOP
 			if !exists || opcode == vm.PREVRANDAO { // in Berlin, the same byte means DIFFICULTY
 				t.Fatalf("%s contains %s, which Berlin doesn't have", name, opcode)

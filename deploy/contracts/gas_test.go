@@ -19,6 +19,10 @@ const (
 	// maxSinglePriceGas is the gas budget for one price with 3 of 4 signers. In a batch of ten, each price gets a
 	// third of it.
 	maxSinglePriceGas = 69_000
+	// maxLinkedPriceGas is that budget if the pair has a linked feed. It is what Chronicle's update costs.
+	maxLinkedPriceGas = 70_600
+	// maxLinkedReadGas is the budget for reading a linked feed, outside the block of an update.
+	maxLinkedReadGas = 6_000
 	// transactionGas is the base cost of a transaction.
 	transactionGas = 21_000
 )
@@ -74,6 +78,14 @@ func (b *bench) steadyState(count int) (gas int) {
 	return gas
 }
 
+// withFeeds is steadyState with a linked feed for every pair.
+func (b *bench) withFeeds(count int) int {
+	for _, pair := range b.pairs {
+		b.linkedFeed(string(pair), 8)
+	}
+	return b.steadyState(count)
+}
+
 // whileScheduled is steadyState with a roster change pending.
 func (b *bench) whileScheduled(count int) int {
 	b.schedule(b.members, b.quorum, b.now.Add(time.Hour))
@@ -100,6 +112,13 @@ func (b *bench) pull(count int) int {
 		pairs = append(pairs, p.Pair)
 	}
 	return b.inTransaction(b.contract, "readMany", pairs, r) / count
+}
+
+// settle is pull for a round that is older than maxAge.
+func (b *bench) settle(count int) int {
+	r := b.next(count)
+	b.wait(time.Hour)
+	return b.inTransaction(b.contract, "verify", r.Prices[0].Pair, r)
 }
 
 // inTransaction returns what a call adds to a consumer's transaction that carries its arguments.
@@ -144,13 +163,16 @@ func TestGasPerPriceIsWithinBudget(t *testing.T) {
 		limit        int // with 3 of 4 signers; 0 means no limit
 	}{
 		{"Single pair", (*bench).steadyState, 1, 1, maxSinglePriceGas},
+		{"Single pair with a linked feed", (*bench).withFeeds, 1, 1, maxLinkedPriceGas},
 		{"Single pair, roster change scheduled", (*bench).whileScheduled, 1, 1, maxSinglePriceGas},
 		{"1 of 10 pairs", (*bench).steadyState, 1, 10, maxSinglePriceGas},
 		{"Batch of 10 pairs", (*bench).steadyState, 10, 10, maxSinglePriceGas / 3},
+		{"Batch of 10 pairs with linked feeds", (*bench).withFeeds, 10, 10, maxLinkedPriceGas / 2},
 		{"Batch of 30 out of 100 pairs", (*bench).steadyState, 30, 100, maxSinglePriceGas / 3},
 		{"First price, without a feed", (*bench).first, 1, 1, 0},
 		{"Duplicate (reverts with `NothingNew`)", (*bench).repeated, 1, 1, 0},
 		{"Caller-supplied: `read`, 1 of 10 pairs", (*bench).pull, 1, 10, 0},
+		{"Caller-supplied: `verify`, 1 of 10 pairs", (*bench).settle, 1, 10, 0},
 		{"Caller-supplied: `readMany`, 10 pairs", (*bench).pull, 10, 10, 0},
 	} {
 		few := row.measure(newBench(t, 4, 3, row.pairs), row.count)
@@ -163,28 +185,60 @@ func TestGasPerPriceIsWithinBudget(t *testing.T) {
 	compareWithDocs(t, "internals/gas.md", "gas", table)
 }
 
-// TestGasOfOtherCallsMatchesDocs measures what readers and owners pay.
+// TestGasOfReadsIsWithinBudget measures what consumers pay.
+func TestGasOfReadsIsWithinBudget(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, 4, 3, 1)
+	pair := string(b.pairs[0])
+	linked, unlinked := b.linkedFeed(pair, 8), b.priceFeed(pair, 8)
+	for range 65 {
+		b.first(1)
+	}
+	table := "| Read | Linked feed | Unlinked feed |\n|---|---|---|\n"
+	add := func(what, method string, args ...any) int {
+		gas := b.inContract(linked, method, args...)
+		table += fmt.Sprintf("| %s | %s | %s |\n", what, withCommas(gas), withCommas(b.inContract(unlinked, method, args...)))
+		return gas
+	}
+	previous := id(b.now.Add(-blockTime - time.Second))
+	b.wait(blockTime)
+	for _, method := range []string{"latestAnswer", "latestRoundData"} {
+		if gas := add("`"+method+"`", method); gas > maxLinkedReadGas {
+			t.Errorf("%s: %d gas, want at most %d", method, gas, maxLinkedReadGas)
+		}
+	}
+	add("`getRoundData`, previous round", "getRoundData", previous)
+	b.first(1)
+	add("`latestRoundData`, in the block of an update", "latestRoundData")
+	compareWithDocs(t, "internals/gas.md", "read gas", table)
+}
+
+// TestGasOfOtherCallsMatchesDocs measures what owners pay, and consumers without a feed.
 func TestGasOfOtherCallsMatchesDocs(t *testing.T) {
 	t.Parallel()
 	table := "| Operation (3 of 4 signers) | Gas |\n|---|---|\n"
 	add := func(what string, gas int) { table += fmt.Sprintf("| %s | %s |\n", what, withCommas(gas)) }
 	b := newBench(t, 4, 3, 1)
+	send := func(what, method string, args ...any) {
+		b.expect(done, method, args...)
+		add(what, int(b.last.UsedGas))
+	}
 	pair := string(b.pairs[0])
 	add("Deploy `GossipPrice`", int(b.last.UsedGas))
-	feed := b.priceFeed(pair, 8)
-	add("Deploy a `PriceFeed` (64 history slots)", int(feed.last.UsedGas))
-	add("First price, with a feed", b.first(1))
-	for range 64 {
-		b.first(1)
-	}
-	previous := id(b.now.Add(-blockTime - time.Second))
+	send("`addFeed` (64 history slots)", "addFeed", pair, uint8(8))
+	add("Deploy an unlinked feed (64 history slots)", int(b.priceFeed("OTHER-USD", 8).last.UsedGas))
+	add("First price, with a linked feed", b.first(1))
 	b.wait(blockTime)
 	add("`latest`", b.inContract(b.contract, "latest", pair))
-	add("`latestRoundData`", b.inContract(feed, "latestRoundData"))
-	add("`getRoundData`, previous round", b.inContract(feed, "getRoundData", previous))
-	b.expect(done, "keep", pair, uint16(164))
-	add("`keep`, 100 more slots", int(b.last.UsedGas))
+	send("`keep`, 100 more slots", "keep", pair, uint16(164))
 	b.schedule(b.members, 3, b.now.Add(time.Hour))
 	add("`schedule`", int(b.last.UsedGas))
+	send("`pause`", "pause", pair)
+	send("`resume`", "resume", pair)
+	for i := range 19 {
+		b.linkedFeed(fmt.Sprintf("B%d-USD", i), 8)
+	}
+	b.wait(blockTime)
+	send("`revoke`, with 20 linked feeds", "revoke", addressesOf(b.members), uint8(3), maxAgeArgument)
 	compareWithDocs(t, "internals/gas.md", "other gas", table)
 }

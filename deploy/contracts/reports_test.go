@@ -50,6 +50,19 @@ func (c *contract) priceFeed(pair string, decimals uint8) *contract {
 	return created
 }
 
+// linkedFeed has the owner add a feed to this contract.
+func (c *contract) linkedFeed(pair string, decimals uint8) *contract {
+	c.t.Helper()
+	c.expect(done, "addFeed", pair, decimals)
+	added := c.last
+	values, err := c.call("feedOf", pair)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	address, _ := values[0].(common.Address)
+	return &contract{Contract: c.compiled("PriceFeed"), chain: c.chain, address: address, last: added}
+}
+
 func addressesOf(keys []signing.Key) []common.Address {
 	list := make([]common.Address, len(keys))
 	for i, k := range keys {
