@@ -62,7 +62,8 @@ abstract contract BaseFeed is AggregatorV3Interface {
         return ShortStrings.toString(_pair);
     }
 
-    /// @notice Returns the newest price stored before the current block. Reverts with `NoPrice` if there is none.
+    /// @notice Returns the newest price stored before the current block. Reverts with `NoPrice` if there is none,
+    /// or if the pair is paused.
     /// @dev The price can be arbitrarily old: check `updatedAt`.
     /// @return id The round's start time, in Unix seconds. It never decreases, except after a `revoke`.
     /// @return answer The price, with `decimals` decimals, rounded down. Never 0.
@@ -82,7 +83,7 @@ abstract contract BaseFeed is AggregatorV3Interface {
 
     /// @notice Returns the last stored price whose round started at or before `roundId`, in the same format
     /// as `latestRoundData`. Reverts with `NoDataPresent` if `roundId` is outside the stored history, or with
-    /// `NoPrice` if the pair has no price at all.
+    /// `NoPrice` if the pair is paused or has no price at all.
     /// @dev The returned `id` is that price's own round, which may be lower than `roundId`.
     /// @param roundId Any time, in Unix seconds. Pass `id - 1` to get the price before round `id`.
     function getRoundData(uint80 roundId)

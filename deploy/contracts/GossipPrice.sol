@@ -4,6 +4,7 @@ pragma solidity ^0.8.24;
 import {Ownable, Ownable2Step} from "@openzeppelin/contracts/access/Ownable2Step.sol";
 import {Hashes} from "@openzeppelin/contracts/utils/cryptography/Hashes.sol";
 import {MerkleProof} from "@openzeppelin/contracts/utils/cryptography/MerkleProof.sol";
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 
 import {HISTORY_SIZE} from "./BaseFeed.sol";
 import {Feeds} from "./Feeds.sol";
@@ -15,7 +16,7 @@ import {Terms} from "./Terms.sol";
 /// @title On-chain price oracle for one gossip-price network
 /// @notice Verifies and stores prices signed by a quorum of the network's members. IGossipPrice documents the
 /// functions that anyone can call. The owner manages the signers with `configure`, `schedule` and `revoke`, and
-/// the pairs with `addFeed`, `pause` and `resume`.
+/// the pairs with `addFeed`, `pause`, `resume` and `setGuardian`.
 /// @dev docs/internals/protocol.md specifies the EIP-712 messages that members sign.
 contract GossipPrice is IGossipPrice, Ownable2Step, Feeds {
     using History for History.Ring;
@@ -115,7 +116,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step, Feeds {
     /// to the feed. `feedOf` returns its address.
     /// @dev A pair has one linked feed. An earlier one, which must have other decimals, keeps working, but
     /// becomes as expensive to read as an unlinked feed.
-    /// @param pair The pair's name, such as "ETH-USD".
+    /// @param pair The pair's name, such as "ETH-USD". A misspelled name is accepted, but never gets a price.
     /// @param decimals The number of decimals in the feed's answers, at most 18.
     function addFeed(string calldata pair, uint8 decimals) external onlyOwner {
         History.Ring storage ring = _ring(pair);
@@ -132,7 +133,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step, Feeds {
         emit FeedAdded(bytes32(bytes(pair)), address(_feed(number)), decimals);
     }
 
-    /// @notice Names the account that can call `pause`, and nothing else. Pass zero to have none.
+    /// @notice Sets the guardian, whose only power is to call `pause`. Pass zero to have none.
     function setGuardian(address guardian_) external onlyOwner {
         guardian = guardian_;
         emit GuardianSet(guardian_);
@@ -142,6 +143,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step, Feeds {
     /// guardian and the owner can call this function.
     /// @dev `update` keeps storing the pair, so batches still succeed, and `newest` shows whether the price has
     /// recovered.
+    /// @param pair The pair's exact name, such as "ETH-USD". A misspelled name is accepted, but pauses nothing.
     function pause(string calldata pair) external {
         if (msg.sender != guardian) _checkOwner();
         History.Ring storage ring = _ring(pair);
@@ -152,6 +154,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step, Feeds {
 
     /// @notice Ends a pair's pause, and clears its prices. Consumers get no price until one is stored that was
     /// observed after this block. Otherwise anyone could push the wrong price again.
+    /// @param pair The name of a paused pair. Otherwise the call reverts with `NotPaused`.
     function resume(string calldata pair) external onlyOwner {
         History.Ring storage ring = _ring(pair);
         Head head = _head(ring);
@@ -261,7 +264,8 @@ contract GossipPrice is IGossipPrice, Ownable2Step, Feeds {
         (Entry memory entry, bytes32[] memory ids) = _onlyEntry(pair, report);
         History.Ring storage ring = _ring(pair);
         if (ring.head.isPaused()) revert NoPrice(pair);
-        if (entry.round <= _revokedAt || entry.round <= ring.resumedAt) revert TooOld();
+        uint256 since = Math.min(entry.round, entry.observedAt / 1000); // clock skew can put either one first
+        if (since <= _revokedAt || since <= ring.resumedAt) revert TooOld();
         _checkNotFuture(entry.round, entry.observedAt);
         _currentTerm().checkSignatures(_signedDigest(report, ids), report.signatures);
         return (entry.price, entry.round, entry.observedAt);
@@ -349,6 +353,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step, Feeds {
     }
 
     /// @dev Returns the stored price if it is within maxAge and `entry` is not newer. Otherwise returns `entry`.
+    /// Reverts if the pair is paused.
     function _entryOrStored(string calldata pair, Entry memory entry) private view returns (Entry memory) {
         History.Ring storage ring = _ring(pair);
         Head head = _head(ring);

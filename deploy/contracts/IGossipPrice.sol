@@ -106,7 +106,7 @@ interface IGossipPrice {
     error OfTheFuture();
     /// @notice The prices were observed more than maxAge ago, or their term ended at least maxAge ago. `read`
     /// and `readMany` also use it for a price observed before one that `revoke` cleared, or before a `resume`.
-    /// `verify` uses it for a round that started before a `revoke` or `resume`.
+    /// `verify` uses it for a price that was observed, or whose round started, before a `revoke` or `resume`.
     error TooOld();
     /// @notice The report has fewer signatures than the quorum.
     error TooFewSignatures();
@@ -126,7 +126,8 @@ interface IGossipPrice {
     /// @notice The pair's linked feed has these decimals already.
     error FeedExists();
 
-    /// @notice Returns the newest price stored before the current block. Reverts with `NoPrice` if there is none.
+    /// @notice Returns the newest price stored before the current block. Reverts with `NoPrice` if there is none,
+    /// or if the pair is paused.
     /// @dev The price can be arbitrarily old: check `observedAt`.
     /// @param pair The pair's name, such as "ETH-USD".
     /// @return price The price, with 18 decimals.
@@ -147,7 +148,7 @@ interface IGossipPrice {
     /// @param pair The pair's name, such as "ETH-USD".
     /// @param round Any time, in Unix seconds.
     /// @return found False if the history doesn't go back that far (see `keep`). Also false if `round` is
-    /// after the round of `latest`, because a later update could change the result.
+    /// after the round of `latest`, because a later update could change the result, and while the pair is paused.
     /// @return entry The price, or all zeros if it was not found.
     function tryRound(string calldata pair, uint256 round)
         external
@@ -156,7 +157,7 @@ interface IGossipPrice {
 
     /// @notice Verifies a report supplied by the caller and returns its price, without storing it. If the
     /// report is not newer than the stored price, and that price is within maxAge, returns the stored price
-    /// instead, even one from the current block.
+    /// instead, even one from the current block. Reverts with `NoPrice` while the pair is paused.
     /// @dev Whoever supplies the report can choose any price signed in the last maxAge seconds.
     /// @param pair The pair to read. The signatures are verified against this name, not the one in the report.
     /// @param report A report with exactly one price. Otherwise the call reverts with `NoPrice`.
@@ -169,7 +170,8 @@ interface IGossipPrice {
         returns (uint256 price, uint256 round, uint256 observedAt);
 
     /// @notice Like `read`, but returns several pairs and verifies the signatures only once.
-    /// @param pairs The pairs to read, in any order. Reverts with `NoPrice` if one is missing from the report.
+    /// @param pairs The pairs to read, in any order. Reverts with `NoPrice` if one is paused, or is missing
+    /// from the report.
     /// @param report A report that contains all of `pairs`.
     /// @return entries One price per pair, in the order of `pairs`. Their rounds can differ, because a newer
     /// stored price takes precedence over the report.
@@ -182,7 +184,7 @@ interface IGossipPrice {
     /// @dev The caller must require the exact round that it wants, and keep the first result, because a round
     /// can have two signed prices. The signatures must be from the current signers, even for an older round,
     /// because a retired key could sign any date. Reverts with `NoPrice` while the pair is paused, and with
-    /// `TooOld` for a round that started before the last `revoke` or the pair's last `resume`.
+    /// `TooOld` unless both the round and the observation are after the last `revoke` and the pair's last `resume`.
     /// @param pair The pair to verify. The signatures are verified against this name, not the one in the report.
     /// @param report A report with exactly one price. Otherwise the call reverts with `NoPrice`.
     /// @return price The price, with 18 decimals.
@@ -195,7 +197,8 @@ interface IGossipPrice {
 
     /// @notice Verifies a report and stores its prices. Anyone can call this function.
     /// @dev A price is stored only if its round is later than the stored price's, and it was not observed
-    /// earlier. Reverts with `NothingNew` if no price qualifies.
+    /// earlier, nor before the pair's last `resume`. Reverts with `NothingNew` if no price qualifies. A paused
+    /// pair's prices are stored too, but consumers never see them.
     /// @param report The signed prices.
     function update(Report calldata report) external;
 
@@ -215,7 +218,7 @@ interface IGossipPrice {
     /// @return entries One price per pair, in the order of `pairs`. An entry is all zeros if there is no price.
     function newest(string[] calldata pairs) external view returns (Entry[] memory entries);
 
-    /// @notice Like `newest`, but also returns each pair's pause and feed.
+    /// @notice Like `newest`, but also returns whether each pair is paused, when it was resumed, and its feed.
     function status(string[] calldata pairs) external view returns (Status[] memory statuses);
 
     /// @notice Returns whether the pair is paused, in which case consumers get no price for it.

@@ -84,17 +84,19 @@ library Terms {
         }
     }
 
-    /// @dev Returns true if at least `quorum` of `signers` belong to one of the terms.
+    /// @dev Returns true if at least `quorum` of `signers` belong to one of the terms. `signers` must be in
+    /// ascending order, like a term's, so that one pass over both lists finds all that they share.
     function includeQuorum(IGossipPrice.Term[] memory terms, address[] calldata signers, uint8 quorum)
         internal
         pure
         returns (bool)
     {
         for (uint256 t = 0; t < terms.length; t++) {
-            uint256 shared = 0;
-            for (uint256 i = 0; i < terms[t].signers.length; i++) {
-                for (uint256 j = 0; j < signers.length; j++) {
-                    if (terms[t].signers[i] == signers[j]) shared++;
+            address[] memory earlier = terms[t].signers;
+            (uint256 shared, uint256 next) = (0, 0);
+            for (uint256 i = 0; i < signers.length; i++) {
+                for (; next < earlier.length && earlier[next] <= signers[i]; next++) {
+                    if (earlier[next] == signers[i]) shared++;
                 }
             }
             if (shared >= quorum) return true;

@@ -47,7 +47,7 @@ func newChain(t testing.TB) *chain {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &chain{
+	c := &chain{
 		t:      t,
 		state:  empty,
 		now:    time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC),
@@ -57,6 +57,12 @@ func newChain(t testing.TB) *chain {
 		fork:     params.MergedTestChainConfig,
 		gasLimit: params.MaxTxGas,
 	}
+	if c.dir != "" { // mutants are compiled without the optimizer, so they need Amsterdam's higher code size limit
+		amsterdam := *c.fork
+		amsterdam.AmsterdamTime = new(uint64)
+		c.fork = &amsterdam
+	}
+	return c
 }
 
 // wait starts a new block, d later.
@@ -221,7 +227,7 @@ func (c *contract) expectEvents(want ...string) {
 			c.t.Fatal(err)
 		}
 		name := event.Name
-		if name == "PriceStored" {
+		if len(event.Inputs) > 0 && event.Inputs[0].Name == "pair" {
 			name += " " + string(common.TrimRightZeroes(log.Topics[1][:]))
 		}
 		got = append(got, fmt.Sprint(name, " ", values))

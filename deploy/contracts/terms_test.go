@@ -13,7 +13,12 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-const year = 366 * 24 * time.Hour
+const (
+	year = 366 * 24 * time.Hour
+
+	// unauthorized is the result of a call that the sender may not make.
+	unauthorized = "OwnableUnauthorizedAccount"
+)
 
 func unix(t time.Time) uint64 { return uint64(t.Unix()) }
 
@@ -99,7 +104,6 @@ func TestContractRestrictsSettingsToOwner(t *testing.T) {
 	c.expect(fmt.Sprint([]any{c.sender}), "owner")
 
 	c.sender = all[0]
-	const unauthorized = "OwnableUnauthorizedAccount"
 	c.expect(unauthorized, "configure", all, uint8(4), maxAgeArgument)
 	c.expect(unauthorized, "revoke", all, uint8(4), maxAgeArgument)
 	c.expect(unauthorized, "schedule", all, uint8(4), unix(c.now))
@@ -250,4 +254,39 @@ func TestContractRevokeRejectsOlderPrices(t *testing.T) {
 	// The cleared price itself is accepted, so consumers don't have to wait for the next round.
 	c.expect(latest(3000, round), "read", "ETH-USD", cleared)
 	c.expect(done, "update", cleared)
+}
+
+// Whether a cleared price still rules out older ones depends on how many of the new signers share one earlier term.
+func TestContractRevokeCountsRemainingSigners(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 9)
+	pick := func(indexes ...int) (picked []signing.Key) {
+		for _, i := range indexes {
+			picked = append(picked, keys[i])
+		}
+		return picked
+	}
+	for name, revoke := range map[string]struct {
+		signers []signing.Key
+		older   string // the result of an update with an older price
+	}{
+		"the first three remain":       {pick(0, 1, 3, 5), "NothingNew"},
+		"the last three remain":        {pick(3, 5, 7, 8), "NothingNew"},
+		"three are scheduled":          {pick(0, 2, 4, 6), "NothingNew"},
+		"two remain":                   {pick(0, 1, 2, 7), done},
+		"two of each term":             {pick(1, 2, 3, 4), done},
+		"one remains among the others": {pick(0, 4, 7, 8), done},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			members := pick(1, 3, 5, 7)
+			c := newChain(t).gossipPrice(members, 3)
+			c.schedule(pick(2, 4, 6), 3, c.now.Add(time.Hour))
+			round := c.now
+			c.wait(blockTime)
+			c.expect(done, "update", eth(t, 3000, round, members...))
+			c.expect(done, "revoke", addressesOf(revoke.signers), uint8(3), maxAgeArgument)
+			c.expect(revoke.older, "update", eth(t, 3500, round.Add(-time.Second), revoke.signers...))
+		})
+	}
 }
