@@ -20,13 +20,14 @@ type fuzzed struct {
 	*contract
 	reports []*contracts.Report
 	signed  map[string]bool // by claim: whether a quorum of that round signed it
+	current map[string]bool // by claim: whether a quorum of the current signers signed it
 }
 
 func newFuzzed(f *testing.F) *fuzzed {
 	f.Helper()
 	keys := forge.Keys(f, 6)
 	before, after := keys[:4], keys[2:]
-	c := &fuzzed{contract: newChain(f).gossipPrice(before, 3), signed: map[string]bool{}}
+	c := &fuzzed{contract: newChain(f).gossipPrice(before, 3), signed: map[string]bool{}, current: map[string]bool{}}
 	start := c.now
 	c.schedule(after, 3, start.Add(4*time.Second))
 	c.wait(time.Minute)
@@ -35,22 +36,28 @@ func newFuzzed(f *testing.F) *fuzzed {
 		network string
 		signers []signing.Key
 		valid   bool
+		current bool
 	}{
-		{network, before[:3], true},
-		{network, before[:2], false},
-		{network, after, false},
-		{network, before, true},
-		{network, before, false},
-		{"other", after, false},
-		{network, after[1:], true},
+		{network, before[:3], true, false},
+		{network, before[:2], false, false},
+		{network, after, false, true},
+		{network, before, true, false},
+		{network, before, false, false},
+		{"other", after, false, false},
+		{network, after[1:], true, true},
 	} {
 		then := start.Add(time.Duration(i) * time.Second)
 		seen := fmt.Sprintf("BTC-USD 1%d\nETH-USD 2%[1]d\nSOL-USD 3%[1]d\n", i)
 		certificate := certify(f, round.network, then, then, seen, round.signers...)
 		whole := report(f, certificate, "BTC-USD", "ETH-USD", "SOL-USD")
-		c.reports = append(c.reports, whole, report(f, certificate, "ETH-USD"))
+		single := report(f, certificate, "ETH-USD")
+		c.reports = append(c.reports, whole, single)
 		for _, p := range whole.Prices {
 			c.signed[claim(p.Pair, p.Price, whole.Round, whole.ObservedAt)] = round.valid
+			c.current[claim(p.Pair, p.Price, whole.Round, whole.ObservedAt)] = round.current
+		}
+		if _, err := c.call("verify", "ETH-USD", single); (err == nil) != round.current {
+			f.Errorf("report %d: verify's error = %v, want valid = %t", i, err, round.current)
 		}
 		if _, err := c.call("readMany", []string{"ETH-USD"}, whole); (err == nil) != round.valid {
 			f.Errorf("report %d: error = %v, want valid = %t", i, err, round.valid)
@@ -78,7 +85,7 @@ func entriesOf(values []any) (entries []contractEntry) {
 }
 
 // FuzzContract splices valid and invalid reports together and submits the results in sequence. Anything that the
-// contract returns or stores must have been signed by a quorum of its round.
+// contract returns or stores must have been signed by a quorum of its round or, for verify, of the current signers.
 func FuzzContract(f *testing.F) {
 	original := newFuzzed(f)
 	for i := range original.reports {
@@ -111,16 +118,19 @@ func (c *fuzzed) copyFor(t *testing.T) *fuzzed {
 	chain.state = c.state.Copy()
 	contract := *c.contract
 	contract.chain = &chain
-	return &fuzzed{contract: &contract, reports: c.reports, signed: c.signed}
+	return &fuzzed{contract: &contract, reports: c.reports, signed: c.signed, current: c.current}
 }
 
-// submit passes a report to read, readMany and update, and checks what they return and store.
+// submit passes a report to read, verify, readMany and update, and checks what they return and store.
 func (c *fuzzed) submit(r *contracts.Report) {
 	var pairs []string
 	for _, p := range r.Prices {
 		pairs = append(pairs, p.Pair)
 		if entry, err := c.call("read", p.Pair, r); err == nil {
 			c.mustBeSigned("read", p.Pair, entry...)
+		}
+		if entry, err := c.call("verify", p.Pair, r); err == nil && !c.current[claim(p.Pair, entry...)] {
+			c.t.Errorf("verify returned %s, which no quorum of the current signers signed", claim(p.Pair, entry...))
 		}
 	}
 	if values, err := c.call("readMany", pairs, r); err == nil {

@@ -40,13 +40,40 @@ func withoutConditions(file, source string) (mutants []mutant) {
 // otherChecks maps each check that is not an if condition to the text that disables it.
 func otherChecks() map[string]string {
 	return map[string]string{
-		" onlyOwner":                       "",
-		"_check(report, ids);":             "",
-		"head.isOlderThan(entry)":          "true",
-		"head.storedAt != block.timestamp": "true",
-		"return i + 1;":                    "return i;",
-		"_epoch++;":                        "",
-		"changed[0].from = 0;":             "",
+		// Access and signatures
+		" onlyOwner":                                      "",
+		"msg.sender != guardian":                          "true",
+		"_check(report, ids);":                            "",
+		"_checkNotFuture(round, observedAt);":             "",
+		"_checkNotFuture(entry.round, entry.observedAt);": "",
+		"_currentTerm().checkSignatures(_signedDigest(report, ids), report.signatures);": "",
+		"if (signers[next++] == signer) break;":                                          "if (signers[next] == signer) break; next++;",
+		"changed[0].from = 0;":                                                           "",
+
+		// History
+		"head.isOlderThan(entry)":                "true",
+		"head.get(STORED_AT) != block.timestamp": "true",
+
+		// Revoke, pause and resume
+		"earlier[next] == signers[i]":                    "true",
+		"Math.min(entry.round, entry.observedAt / 1000)": "entry.round",
+		"_epoch++;":                                      "",
+		"_revokedAt = uint64(block.timestamp);":          "",
+		"ring.resumedAt = block.timestamp;":              "",
+		"!head.isPaused()":                               "true",
+		"!isPaused(head)":                                "true",
+		".set(ROUND, 0)":                                 "",
+		".set(STORED_AT, 0)":                             "",
+		".set(COUNT, 0)":                                 "",
+		".set(OBSERVED_AT, _justAfter(block.timestamp))": "",
+		"_justAfter(ring.resumedAt)":                     "0",
+
+		// Feeds
+		"_emptyAllFeeds();":                "",
+		"_emptyFeed(earlier);":             "",
+		"_emptyFeed(ring.head.get(FEED));": "",
+		"_copyTo(number, entry);":          "",
+		"ring.grow(HISTORY_SIZE);":         "",
 		"length < MAX_SYMBOL && ":          "",
 	}
 }
@@ -63,8 +90,8 @@ func findMutants(t *testing.T, sources map[string]string) (mutants []mutant) {
 			}
 		}
 	}
-	if len(mutants) < 60 || len(unused) > 0 {
-		t.Errorf("found %d checks, want at least 60; patterns without a match: %v", len(mutants), unused)
+	if len(mutants) < 100 || len(unused) > 0 {
+		t.Errorf("found %d checks, want at least 100; patterns without a match: %v", len(mutants), unused)
 	}
 	return mutants
 }
