@@ -107,6 +107,13 @@ func (n *Node) addStoring(env environment.Env, s stores, a *announcer) {
 		Log:           env.Log,
 		Stored:        a.announceStored,
 	})
+	n.loader = &keep.AverageLoader{
+		Env:      env,
+		Averages: n.averages,
+		Journal:  s.journal,
+		Prices:   s.prices,
+		IsSigned: n.IsSigned,
+	}
 	n.series = store.NewSeries(s.prices, env.Config.Network, store.PaceOf(&env.Policy), env.Now)
 }
 
@@ -145,7 +152,7 @@ func (n *Node) addRepair(env environment.Env) {
 		Keeper:  n.keeper,
 		Syncer:  n.Syncer,
 		Engine:  n.Engine,
-		Forget:  n.history.Forget,
+		Forget:  n.forget,
 		Wake:    n.rosterChanged,
 	}
 }
@@ -155,6 +162,7 @@ func (n *Node) addSigning(env environment.Env, source Source, a *announcer) {
 		Env:        env,
 		Core:       n.core,
 		Source:     source,
+		Averages:   n.averages,
 		Renewal:    n.renewal,
 		History:    n.history,
 		Members:    n.members,

@@ -92,6 +92,7 @@ type Node struct {
 	observer   *sign.Observer
 	signer     *sign.Signer
 	keeper     *keep.Keeper
+	loader     *keep.AverageLoader
 	janitor    *keep.Janitor
 	reconciler *repair.Reconciler
 	heartbeats *heartbeat.Sender
@@ -119,6 +120,7 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() { n.observer.Run(ctx) })
 	running.Go(func() { n.signer.Run(ctx) })
 	running.Go(func() { n.keeper.Run(ctx) })
+	running.Go(func() { n.loader.Run(ctx) })
 	running.Go(func() { n.Writer.Run(ctx) })
 	running.Go(func() { n.janitor.Run(ctx) })
 	running.Go(func() { n.Syncer.Run(ctx) })

@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/api/metrics"
+	"github.com/gossip-price/gossip-price/node/internal/average"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
 	"github.com/gossip-price/gossip-price/node/keep"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
@@ -35,10 +36,17 @@ type memory struct {
 	rosterChanged chan struct{} // capacity 1; wakes the reconciler
 	members       *members.Members
 	history       *history.History
+	averages      *average.Averages
 	fetches       *monitor.Fetches
 	feed          *api.Feed
 	metrics       *metrics.Metrics
 	restored      consensus.Round // the newest round in the journal at startup, or 0; never changes
+}
+
+// forget removes certificates that do not reach the quorum of a new roster.
+func (m *memory) forget(list []*consensus.Certificate) {
+	m.history.Forget(list)
+	m.averages.Forget(list)
 }
 
 // openStores opens the journal and, if prices is nil, the database.
@@ -82,6 +90,7 @@ func restoreMemory(ctx context.Context, env environment.Env, s stores, registere
 		rosterChanged: make(chan struct{}, 1),
 		members:       members.New(env.Policy, env.Address()),
 		history:       history.NewWithClock(env.Policy, env.Address(), env.Now),
+		averages:      average.New(env),
 		fetches:       monitor.NewFetches(env),
 	}
 	certificates, newest, err := keep.Restore(ctx, env, s.journal, m.core.Engine, m.history)

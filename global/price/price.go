@@ -361,6 +361,15 @@ func (m *Mean) Merge(other Mean) {
 	m.weight += other.weight
 }
 
+// Remove takes out the prices accumulated in other, which must have been added.
+func (m *Mean) Remove(other Mean) {
+	m.sum.Sub(&m.sum, &other.sum)
+	m.weight -= other.weight
+}
+
+// Weight returns the total weight.
+func (m *Mean) Weight() uint64 { return m.weight }
+
 // Price returns the mean, rounded half up to the given number of significant digits and truncated at 18
 // decimals. It returns zero if the total weight is zero.
 func (m *Mean) Price(digits int) Price {

@@ -23,7 +23,9 @@ type Quote struct {
 	// Sources lists each source's result for the pair, in the order of GP_SOURCES or the pair's entry in
 	// GP_FEEDS.
 	Sources []SourcePrice
-	// Err says why there is no price although some sources returned one, such as a disagreement. It is ErrHalted
+	// Average is set if the pair is an average, which has no Sources.
+	Average *Coverage
+	// Err says why there is no price although some sources returned one, such as a disagreement. It wraps ErrHalted
 	// if a halt explains the missing price.
 	Err error
 }

@@ -366,6 +366,18 @@ func TestDevnetSignsPairsOfFeedsFile(t *testing.T) {
 	out.wait(t, "VETH-USD 3000.3 ")
 }
 
+func TestDevnetAlsoSignsTheBaseOfAnAverage(t *testing.T) {
+	t.Parallel()
+	o, out := options(t)
+	o.Pairs, o.Feeds = "", filepath.Join(t.TempDir(), "feeds.yaml")
+	if err := os.WriteFile(o.Feeds, []byte("pairs: {AVG-USD: {average: ETH-USD, window: 8s}}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	start(t, o)
+	out.wait(t, "AVG-USD halted until its window fills")
+	out.wait(t, "AVG-USD 2500.25 ")
+}
+
 type faults = map[string]source.Fault
 
 func TestInjectedFaultIsNamedAndNeverSigned(t *testing.T) {

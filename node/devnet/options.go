@@ -145,12 +145,12 @@ func (d *devnet) choosePairs() (synthetic bool, err error) {
 	if err != nil || d.Feeds == "" {
 		return synthetic, err
 	}
-	d.settings.Pairs = d.pairs
+	d.settings.Pairs, d.settings.FetchPriceInterval = d.pairs, d.Interval
 	if err := d.settings.ReadFeeds(d.Feeds); err != nil {
 		return false, err
 	}
 	if d.pairs == nil {
-		d.pairs = d.settings.Feeds.Pairs()
+		d.pairs = d.settings.Feeds.AllPairs()
 	}
 	if len(d.pairs) == 0 || len(d.pairs) > maxPairs {
 		return false, fmt.Errorf("%w: %s has %d pairs; select between 1 and %d with --pairs",

@@ -73,17 +73,27 @@ func (o *outcome) read(round consensus.Round, rounds []history.Round) bool {
 	for k := range o.Verdicts[i] {
 		o.verdicts = append(o.verdicts, &o.Verdicts[i][k])
 	}
+	if len(rounds) > 0 {
+		o.sources = rounds[0].Sources
+	}
 	for _, pair := range o.pairs {
 		if v := agreement.Find(o.Verdicts[i], pair); v.Signed {
 			o.prices = append(o.prices, fmt.Sprintf("%s %s", pair, v.Median))
 		} else if v.Halted {
-			o.halted = append(o.halted, string(pair)+" halted")
+			o.halted = append(o.halted, o.describeHalt(pair))
 		}
 	}
-	if len(rounds) > 0 {
-		o.sources = rounds[0].Sources
-	}
 	return !slices.ContainsFunc(o.verdicts, func(v *agreement.Verdict) bool { return !o.IsConclusive(v) })
+}
+
+// describeHalt names a halted pair. For an average, it adds whether the window is filling.
+func (o *outcome) describeHalt(pair price.Pair) string {
+	for _, s := range o.sources {
+		if s.Pair == pair && strings.HasPrefix(s.Error, price.ErrFilling.Error()) {
+			return fmt.Sprintf("%s %v", pair, price.ErrFilling)
+		}
+	}
+	return string(pair) + " halted"
 }
 
 // line formats the outcome, as in "ETH-USD 3172.9  3 of 4 nodes agree, safety margin 0  node4 is 5.00% too high".

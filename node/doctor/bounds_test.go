@@ -154,3 +154,13 @@ pairs: {RETH-USD: {sources: ['pool:ETH']}, ETH-USD: {cap: %s}}`
 		t.Errorf("got %+v, want no warning below the caps", got)
 	}
 }
+
+func TestAverageIsDescribedButNotFetched(t *testing.T) {
+	t.Parallel()
+	checks := runWithFeeds(t, "pairs: {AVG-USD: {average: ETH-USD, window: 1h}, ETH-USD: {min: 1}}", "AVG-USD", "ETH-USD")
+	wantCheck(t, checks["price"], health.OK,
+		"AVG-USD is the 1h average of the signed ETH-USD prices, and has no price until they cover 45m of the last 1h")
+	if got, found := checks["sources"]; found {
+		t.Errorf("got %+v, want no advice about the average's sources", got)
+	}
+}

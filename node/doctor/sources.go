@@ -34,8 +34,9 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	market := fetch.Market(e.cfg, e.now, nil)
 	defer market.Close()
 	var quotes []price.Quote
-	err := market.Fetch(ctx, e.cfg.Pairs, func(q price.Quote) { quotes = append(quotes, q) })
-	snapshot := health.Snapshot{Source: health.SourceOf(&policy, e.now(), e.cfg.Pairs, quotes, err)}
+	pairs := e.cfg.Feeds.WithoutAverages(e.cfg.Pairs)
+	err := market.Fetch(ctx, pairs, func(q price.Quote) { quotes = append(quotes, q) })
+	snapshot := health.Snapshot{Source: health.SourceOf(&policy, e.now(), pairs, quotes, err)}
 	check := health.JudgeOne("price", snapshot)
 	var culprit price.Pair
 	if missing := snapshot.Source.Missing; len(missing) > 0 {
@@ -53,7 +54,7 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	}
 	ofCulprit, ofOthers := e.listResponses(quotes, culprit)
 	depths, poolWarnings := e.reviewPools()
-	ofOthers += depths
+	ofOthers += depths + e.describeAverages()
 	for _, correction := range market.Corrections() {
 		ofOthers += "\n" + correction
 	}
@@ -131,6 +132,15 @@ func (e *examination) listResponses(quotes []price.Quote, culprit price.Pair) (o
 		fmt.Fprintf(list, "\n%s %s\n  %s", q.Pair, outcome, history.SourcesOf(q, e.cfg.MaxDeviation).Join("\n  "))
 	}
 	return first.String(), others.String()
+}
+
+// describeAverages returns a line for each average. Only a running node has the signed prices to compute it.
+func (e *examination) describeAverages() (lines string) {
+	averages := e.cfg.Feeds.Averages(e.cfg.Pairs)
+	for _, pair := range slices.Sorted(maps.Keys(averages)) {
+		lines += fmt.Sprintf("\n%s is %s, and has no price until they cover %s", pair, averages[pair], averages[pair].Requirement())
+	}
+	return lines
 }
 
 // isSame reports whether two pairs or legs have the same price from the same sources.

@@ -1,5 +1,5 @@
-// Package fetch gets the prices for one attempt from a node's source. It may use global/source and the settings, and
-// knows nothing of signing or of other nodes.
+// Package fetch gets the prices for one attempt from a node's source. It may use global/source, the settings and
+// package average, and knows nothing of signing or of other nodes.
 package fetch
 
 import (
@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
+	"github.com/gossip-price/gossip-price/node/internal/average"
 )
 
 // Source provides prices. The comment on node.Source says what Fetch must do.
@@ -58,8 +59,8 @@ func (f Result) ToPublish() []price.Quote {
 	return slices.DeleteFunc(slices.Clone(f.Quotes), func(q price.Quote) bool { return hasPair(f.Tested, q.Pair) })
 }
 
-// Prices collects the source's responses until the deadline.
-func Prices(ctx context.Context, from Source, order Order, deadline time.Time) Result {
+// Prices collects the source's responses until the deadline. For an average, it queries the source for the base.
+func Prices(ctx context.Context, from Source, averages *average.Averages, order Order, deadline time.Time) Result {
 	fetching, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	requested := order.requested()
@@ -69,12 +70,14 @@ func Prices(ctx context.Context, from Source, order Order, deadline time.Time) R
 	var old []price.Pair
 	var err error
 	if market, isMarket := from.(*source.Market); isMarket && (order.IsFirstRound || len(order.tested) > 0) {
-		old, err = market.FetchAtStartup(fetching, requested, order.tested, found)
-		slices.Sort(old)
+		old, err = market.FetchAtStartup(fetching, averages.Inputs(requested), averages.Inputs(order.tested), found)
+		isFresh := func(pair price.Pair) bool { return !slices.Contains(old, averages.Input(pair)) }
+		old = slices.DeleteFunc(slices.Clone(order.tested), isFresh)
 	} else {
-		err = from.Fetch(fetching, requested, found)
+		err = from.Fetch(fetching, averages.Inputs(requested), found)
 	}
 	took := time.Since(began)
+	responses = averages.Quotes(order.attempt.Round, requested, responses)
 	order.restoreAscending(responses)
 	return Result{
 		Attempt:   order.attempt,

@@ -8,6 +8,8 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/average"
+	"github.com/gossip-price/gossip-price/node/internal/environment"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -41,7 +43,7 @@ func TestFetchUsesAttemptOrderAndKeepsEveryQuote(t *testing.T) {
 			return returned
 		})
 		var got []price.Pair
-		fetch := Prices(t.Context(), source, NewOrder(attempt, pairs, nil), time.Now().Add(time.Hour))
+		fetch := Prices(t.Context(), source, average.New(environment.Env{}), NewOrder(attempt, pairs, nil), time.Now().Add(time.Hour))
 		for _, response := range fetch.Responses {
 			got = append(got, response.Pair)
 		}

@@ -82,6 +82,13 @@ func quorumRules() []Rule {
 		Meaning:  "A price is above its cap, so this node uses the cap instead. If the price is right, the asset is underpriced.",
 		Remedy:   "Compare the price with one that you trust. If it is right, raise cap or cap_growth in GP_FEEDS on every node.",
 	}, {
+		Name:     "averages",
+		Worst:    Warning,
+		evaluate: checkAverages,
+		Meaning:  "This node has no price for an average until signed prices cover 75% of its window.",
+		Remedy: "Wait: this is expected after a first start, a halt or an outage. " +
+			"If the coverage doesn't grow, find out why the averaged pair misses rounds.",
+	}, {
 		Name:     LivePricesCheck,
 		Worst:    Warning,
 		evaluate: checkLivePrices,

@@ -175,6 +175,19 @@ func checkCaps(r *Report) result {
 	return warning("%s capped: %s", global.Plural(len(r.Caps), "price"), Named(r.Caps, "; "))
 }
 
+func checkAverages(r *Report) result {
+	var filling []string
+	for _, h := range r.Halts {
+		if h.Filling != nil {
+			filling = append(filling, fmt.Sprintf("%s is %v", h.Pair, h.Filling))
+		}
+	}
+	if len(filling) == 0 {
+		return ok("no window is filling")
+	}
+	return warning("%s", Named(filling, "; "))
+}
+
 // devnetNetwork is the network name that the devnet command uses. A devnet ignores GP_PRICEURL.
 const devnetNetwork = "devnet"
 

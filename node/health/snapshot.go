@@ -57,10 +57,11 @@ func (s *Snapshot) term() roster.Term { return s.Policy.At(s.Now) }
 // haltedPairs returns the sorted pairs that are halted, and those that only this node's sources report as halted.
 func (s *Snapshot) haltedPairs() (halted, overruled []price.Pair) {
 	for _, h := range s.Halts {
-		if h.Overruled {
-			overruled = append(overruled, h.Pair)
-		} else {
+		switch {
+		case !h.Overruled:
 			halted = append(halted, h.Pair)
+		case h.Filling == nil: // the averages check covers a window that only this node is missing
+			overruled = append(overruled, h.Pair)
 		}
 	}
 	return halted, overruled

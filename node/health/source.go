@@ -42,7 +42,11 @@ func SourceOf(
 	}
 	missing = slices.DeleteFunc(missing, func(pair price.Pair) bool { return halted[pair] })
 	for i := range quotes {
-		if q := &quotes[i]; len(missing) > 0 && q.Pair == missing[0] && len(q.Sources) > 0 {
+		switch q := &quotes[i]; {
+		case len(missing) == 0 || q.Pair != missing[0]:
+		case q.Average != nil:
+			err = newAverageError(q, quotes, policy.MaxDeviation)
+		case len(q.Sources) > 0:
 			err = newQuoteError(q, quotes, policy.MaxDeviation)
 		}
 	}
@@ -125,6 +129,19 @@ func newQuoteError(q *price.Quote, quotes []price.Quote, maxDeviation uint64) er
 			"For a custom source, check exponent and invert first.")
 	}
 	return &quoteError{responses: responses.Join(", "), remedy: strings.Join(remedies, " ")}
+}
+
+// newAverageError is like newQuoteError, for an average. It includes the cause if the base has no price either.
+func newAverageError(q *price.Quote, quotes []price.Quote, maxDeviation uint64) error {
+	for i := range quotes {
+		if base := &quotes[i]; base.Pair == q.Average.Of && base.Price.IsZero() && len(base.Sources) > 0 {
+			return fmt.Errorf("%w: %w", q.Err, newQuoteError(base, quotes, maxDeviation))
+		}
+	}
+	return &quoteError{
+		responses: q.Err.Error(),
+		remedy:    fmt.Sprintf("If this persists, check %s, the database, and the average's min and max in GP_FEEDS.", q.Average.Of),
+	}
 }
 
 // outageOf returns one of a source's errors if every request that it got in a fetch failed, and otherwise nil.

@@ -1,4 +1,4 @@
-// Package keep writes each certificate to the journal before anyone can see it, reads the latest ones back at startup,
+// Package keep writes each certificate to the journal before anyone can see it, reads the recent ones back at startup,
 // and prunes the old ones. It may use the store, the history and repair, but doesn't talk to peers.
 package keep
 

@@ -208,6 +208,11 @@ func (r *Reader) rowsUntil(ctx context.Context, pair price.Pair, at time.Time) i
 	}
 }
 
+// IsSigned reports whether a row was signed by its round's quorum.
+func (r *Reader) IsSigned(row *consensus.Row) bool {
+	return r.namesQuorum(row) && consensus.NewVerifier(func(signing.Address) bool { return true }, 0).Verify(row) == nil
+}
+
 // namesQuorum reports whether a row's claimed signers form a quorum for its round. It doesn't verify
 // signatures, so rows from non-members are cheap to reject.
 func (r *Reader) namesQuorum(row *consensus.Row) bool {

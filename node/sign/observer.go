@@ -38,6 +38,8 @@ const (
 	// testPatience is how long a starting node waits for a fetch that it needs anyway, before it tests its sources with
 	// an extra one. An extra request can use up a tight quota.
 	testPatience = 5 * time.Second
+	// loadPatience is how long a starting node delays its first fetch, so that its averages can be part of it.
+	loadPatience = 2 * time.Second
 	// retrySigning is how long a node keeps trying to sign an observation. Peers may ignore older ones (rule 4.2).
 	retrySigning = 5 * time.Second
 )
@@ -49,6 +51,7 @@ func (o *Observer) HasTestedSources() bool { return o.isTested.Load() }
 // Run makes an observation in each attempt until ctx is canceled.
 func (o *Observer) Run(ctx context.Context) {
 	o.firstRound = o.currentAttempt().Round
+	o.waitForAverages(ctx)
 	o.waitForPeers(ctx)
 	justStarted := true
 	for ctx.Err() == nil {
@@ -63,6 +66,14 @@ func (o *Observer) Run(ctx context.Context) {
 		o.waitForEnd(ctx, attempt)
 		o.loadControl.endAttempt(attempt, result)
 		justStarted = false
+	}
+}
+
+func (o *Observer) waitForAverages(ctx context.Context) {
+	select {
+	case <-o.Averages.Loaded():
+	case <-time.After(loadPatience):
+	case <-ctx.Done():
 	}
 }
 
@@ -135,7 +146,7 @@ func (o *Observer) observe(
 	order.IsFirstRound = attempt.Round == o.firstRound // after a restart, quiet and halted pairs look open too
 	o.Gauge.AddSince(began)
 
-	result := fetch.Prices(ctx, o.Source, order, deadline)
+	result := fetch.Prices(ctx, o.Source, o.Averages, order, deadline)
 	if ctx.Err() != nil && len(result.Quotes) == 0 { // shutting down, so don't blame the source
 		return nil
 	}
@@ -167,7 +178,7 @@ func (o *Observer) testSources(ctx context.Context, attempt consensus.Attempt) {
 	if _, end, _ := o.Policy.Times(attempt); end.Sub(o.Now()) < testPatience {
 		return
 	}
-	result := fetch.Prices(ctx, o.Source, fetch.NewOrder(attempt, nil, o.untested), o.fetchDeadline(attempt))
+	result := fetch.Prices(ctx, o.Source, o.Averages, fetch.NewOrder(attempt, nil, o.untested), o.fetchDeadline(attempt))
 	result.Old = fetch.Without(result.Old, o.toObserve(attempt)) // an open pair needs a fresh price
 	if ctx.Err() == nil {
 		o.recordFetch(result)

@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/fetch"
 	"github.com/gossip-price/gossip-price/node/heartbeat"
+	"github.com/gossip-price/gossip-price/node/internal/average"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
 	"github.com/gossip-price/gossip-price/node/internal/forwarding"
 	"github.com/gossip-price/gossip-price/node/internal/load"
@@ -46,6 +47,7 @@ type Parts struct {
 	environment.Env
 	*Core
 	Source     fetch.Source
+	Averages   *average.Averages
 	Renewal    *finality.Renewal // steps the engine
 	History    *history.History
 	Members    *members.Members

@@ -34,7 +34,8 @@ type Feed struct {
 	Tolerance uint64 // ppm; see GP_MEDIANTOLERANCE
 	Bounds    price.Bounds
 	Cap       price.Cap // applies after Bounds, and never to a leg
-	threshold uint64    // ppm; if 0, GP_DEVIATIONTHRESHOLD applies
+	average   price.Average
+	threshold uint64 // ppm; if 0, GP_DEVIATIONTHRESHOLD applies
 }
 
 // MinTolerant is how many prices a tolerance needs. With fewer, the median could be that of a single wrong source.

@@ -63,6 +63,7 @@ func FuzzParse(f *testing.F) {
 	f.Add("pairs: {A-USD: &a {sources: [kraken:EUR], symbols: {kraken: B/C}, min: 1}, B-USD: {<<: *a}}")
 	f.Add("sources: {a: {url: 'http://a/{base}?${K}', headers: {K: '${K}'}, price: $.a}}\npairs: {A-USD: {sources: [a]}}")
 	f.Add("sources: {a: {rpc: '${K}', call: a(uint8), args: [1], contract: 0x1, pair: A-B}}")
+	f.Add("pairs: {A1H-USD: {average: A-USD, window: 1h, cap: 2, cap_growth: 9%, cap_from: 2027-01-01}}")
 	f.Fuzz(func(t *testing.T, text string) {
 		s := settings(0)
 		file, problems := feeds.Parse(text, s)
@@ -70,7 +71,7 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("got file %v and problems %v, want exactly one of them and no secret", file, problems)
 		}
 		for _, feed := range file.Needed(file.Pairs(), s.Defaults) {
-			if len(feed.Sources) == 0 || feed.Minimum > len(feed.Sources) {
+			if len(feed.Sources) == 0 && !feed.IsAverage() || feed.Minimum > len(feed.Sources) {
 				t.Errorf("%+v has too few sources to ever get a price", feed)
 			}
 		}

@@ -29,6 +29,7 @@ type Settings struct {
 	Defaults     Feed                // from Defaults
 	MaxDeviation uint64              // GP_MAXDEVIATION
 	HasThreshold bool                // whether GP_DEVIATIONTHRESHOLD is set
+	Interval     time.Duration       // GP_FETCHPRICEINTERVAL
 	// Secret returns the current value of a ${NAME}. Its errors must not contain the value. Source.Request calls it
 	// too. If it is nil, the file is only validated, and its sources can't be queried.
 	Secret func(name string) (string, error)
@@ -74,6 +75,7 @@ func Parse(text string, s Settings) (*File, []Problem) {
 	for _, v := range p.members(sections["pairs"], maxPairs) {
 		p.addEntry(v)
 	}
+	p.checkAverages()
 	p.checkUse()
 	p.checkReversed()
 	p.checkUnusedPools()
@@ -96,10 +98,13 @@ func Check(s Settings) []Problem {
 // feedsInUse returns the feeds of the pairs that the node signs, and their legs.
 func (p *parser) feedsInUse() []Feed {
 	if len(p.Pairs) == 0 { // a devnet then signs every pair in the file
-		return p.file.Needed(p.file.Pairs(), p.Defaults)
+		return p.file.Needed(p.file.AllPairs(), p.Defaults)
 	}
 	return p.file.Needed(p.Pairs, p.Defaults)
 }
+
+var entryKeys = slices.Concat(
+	[]string{"sources", "rule", "tolerance", "min_sources"}, limitKeys, []string{"threshold", "symbols", "average", "window"})
 
 // addEntry parses a member of the pairs section.
 func (p *parser) addEntry(v value) {
@@ -111,15 +116,29 @@ func (p *parser) addEntry(v value) {
 		p.failf(v, "%v", err)
 	}
 	d := &p.document
-	keys := p.fields(v, slices.Concat([]string{"sources", "rule", "tolerance", "min_sources"}, limitKeys, []string{"threshold", "symbols"})...)
+	keys := p.fields(v, entryKeys...)
 	feed := Feed{
-		Sources:   slices.Clone(p.Defaults.Sources),
-		Rule:      scalar(d, keys["rule"], ParseRule),
 		Tolerance: scalar(d, keys["tolerance"], p.parseTolerance),
 		Bounds:    p.parseBounds(keys),
 		threshold: scalar(d, keys["threshold"], p.parseThreshold),
 	}
 	feed.Cap = p.parseCap(v, keys, feed.Bounds)
+	if keys["average"].isSet() || keys["window"].isSet() {
+		feed.average, p.listsSources[pair] = p.parseAverage(v, keys, pair), true
+	} else {
+		p.parseSources(keys, pair, &feed)
+	}
+	if err == nil {
+		p.file.entries[pair] = feed
+		p.file.pairs = append(p.file.pairs, pair)
+		p.listAt[pair] = cmp.Or(keys["sources"], v)
+	}
+}
+
+// parseSources parses the keys of an entry that choose its sources and combine their prices.
+func (p *parser) parseSources(keys map[string]value, pair price.Pair, feed *Feed) {
+	d := &p.document
+	feed.Sources, feed.Rule = slices.Clone(p.Defaults.Sources), scalar(d, keys["rule"], ParseRule)
 	if feed.Tolerance > 0 {
 		if feed.Rule == First {
 			p.failf(keys["tolerance"], "it applies only to the median rule: remove it, or change the rule")
@@ -140,11 +159,6 @@ func (p *parser) addEntry(v value) {
 		return n, err
 	}), min(p.Defaults.Minimum, len(feed.Sources)))
 	p.parseSymbols(keys["symbols"], pair, feed.Sources)
-	if err == nil {
-		p.file.entries[pair] = feed
-		p.file.pairs = append(p.file.pairs, pair)
-		p.listAt[pair] = cmp.Or(keys["sources"], v)
-	}
 }
 
 func (p *parser) parseBounds(keys map[string]value) price.Bounds {
@@ -251,7 +265,7 @@ func (p *parser) checkUse() {
 			p.failf(setting, "%v", err)
 		}
 	}
-	pairs := slices.Concat(p.Pairs, p.file.Pairs())
+	pairs := slices.Concat(p.Pairs, p.file.AllPairs())
 	firstMarkets := map[string]price.Pair{}
 	for _, feed := range p.file.Needed(pairs, p.Defaults) {
 		for _, ref := range feed.Sources {
@@ -272,7 +286,9 @@ func (p *parser) checkLeg(at value, ref Ref, pair price.Pair) {
 		return
 	}
 	leg := p.file.Leg(ref.Via, pair.Quote(), p.Defaults)
-	if !slices.ContainsFunc(leg.Sources, func(r Ref) bool { return p.checkMarket(r, leg.Pair) == nil }) {
+	if leg.IsAverage() {
+		p.failf(at, "converting from %s needs %s, but an average can't be a leg: average the converted pair instead", ref.Via, leg.Pair)
+	} else if !slices.ContainsFunc(leg.Sources, func(r Ref) bool { return p.checkMarket(r, leg.Pair) == nil }) {
 		fix := "add one to GP_SOURCES, such as kraken, or give the pair an entry in the feeds file"
 		if entry, ok := p.listAt[leg.Pair]; ok {
 			fix = fmt.Sprintf("add one to its entry near line %d", entry.line)

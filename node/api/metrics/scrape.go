@@ -180,7 +180,8 @@ func (m *Metrics) readHalts(s scrape, r *health.Report) {
 	}
 	for label, count := range halted {
 		s.with("pair", label).gauge("halted", count,
-			"1 if this node's sources report a halt for a pair. For pair=\"all\", the number of such pairs.")
+			"1 if this node's sources report a halt for a pair, or its average's window is filling. "+
+				"For pair=\"all\", the number of such pairs.")
 	}
 }
 

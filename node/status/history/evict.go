@@ -26,7 +26,7 @@ const (
 	signatureSize = 160 // including its arrival time
 	observedSize  = 66  // a price in an observation, including its encoded text
 	quietSize     = 64  // a pair that needed no certificate
-	fetchedSize   = 108 // a fetched pair
+	fetchedSize   = 116 // a fetched pair
 	sourceSize    = 28  // one source's response
 	errorSize     = 20  // one error slot; most error values are shared
 	convertedSize = 96  // one conversion slot, including a share of its leg

@@ -23,6 +23,7 @@ type fetchedPair struct {
 	sources  []string // names; shared with the previous pair if they are the same
 	price    price.Price
 	uncapped price.Price
+	average  *price.Coverage
 	err      error
 	first    int32 // index of the first result
 	recorded bool
@@ -38,7 +39,7 @@ func newFetched(quotes []price.Quote) fetched {
 	for i := range quotes {
 		results += len(quotes[i].Sources)
 	}
-	if results == 0 {
+	if results == 0 && !slices.ContainsFunc(quotes, func(q price.Quote) bool { return q.Average != nil }) {
 		return fetched{}
 	}
 	f := fetched{pairs: make([]fetchedPair, 0, len(quotes)), results: make([]sourceResult, 0, results)}
@@ -51,7 +52,7 @@ func newFetched(quotes []price.Quote) fetched {
 				names = append(names, s.Source)
 			}
 		}
-		f.pairs = append(f.pairs, fetchedPair{q.Pair, names, q.Price, q.Uncapped, q.Err, int32(len(f.results)), q.Recorded})
+		f.pairs = append(f.pairs, fetchedPair{q.Pair, names, q.Price, q.Uncapped, q.Average, q.Err, int32(len(f.results)), q.Recorded})
 		for k := range q.Sources {
 			f.add(&q.Sources[k])
 		}
@@ -80,10 +81,20 @@ func setNext[T any](f *fetched, list *[]T, value T) {
 	(*list)[len(f.results)] = value
 }
 
+// whyNoAverage returns why a pair has no price, if it is an average, and otherwise nil.
+func (f *fetched) whyNoAverage(pair price.Pair) error {
+	for i := range f.pairs {
+		if p := &f.pairs[i]; p.average != nil && p.pair == pair {
+			return p.err
+		}
+	}
+	return nil
+}
+
 // quote reconstructs the quote for pair i from the retained fields.
 func (f *fetched) quote(i int) price.Quote {
 	p := &f.pairs[i]
-	q := price.Quote{Pair: p.pair, Price: p.price, Uncapped: p.uncapped, Err: p.err, Recorded: p.recorded}
+	q := price.Quote{Pair: p.pair, Price: p.price, Uncapped: p.uncapped, Average: p.average, Err: p.err, Recorded: p.recorded}
 	for k, name := range p.sources {
 		at := int(p.first) + k
 		s := price.SourcePrice{Source: name, Price: f.results[at].price, Took: f.results[at].took}

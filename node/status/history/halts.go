@@ -14,6 +14,7 @@ type Halt struct {
 	Pair      price.Pair
 	Round     consensus.Round // of the latest report
 	Overruled bool            // a quorum has settled the pair in that round or since
+	Filling   error           // set if the pair is an average that waits for its window to fill
 }
 
 // Halts returns the current halts, sorted by pair.
@@ -22,7 +23,9 @@ func (h *History) Halts() (halts []Halt) {
 	defer h.mu.Unlock()
 	for i := range h.newest {
 		if newest := &h.newest[i]; newest.inHalt {
-			halts = append(halts, Halt{Pair: h.policy.Pairs[i], Round: newest.halted, Overruled: !newest.isHalted()})
+			halts = append(halts, Halt{
+				Pair: h.policy.Pairs[i], Round: newest.halted, Overruled: !newest.isHalted(), Filling: newest.filling,
+			})
 		}
 	}
 	return halts
@@ -47,6 +50,9 @@ func (h *History) recordHalts(a *attempt, quotes []price.Quote) {
 		if newest.inHalt = errors.Is(q.Err, price.ErrHalted); !newest.inHalt {
 			continue
 		}
+		if newest.filling = nil; errors.Is(q.Err, price.ErrFilling) {
+			newest.filling = q.Err
+		}
 		a.halted = append(a.halted, q.Pair)
 		if !slices.ContainsFunc(q.Sources, isRepeated) {
 			newest.halted = a.Round
@@ -61,6 +67,16 @@ func haltedIn(attempts []*attempt) (pairs []price.Pair) {
 	}
 	slices.Sort(pairs)
 	return slices.Compact(pairs)
+}
+
+// whyHalted explains a halt in a round's attempts.
+func whyHalted(attempts []*attempt, pair price.Pair) string {
+	for _, a := range attempts {
+		if err := a.fetched.whyNoAverage(pair); errors.Is(err, price.ErrHalted) {
+			return err.Error()
+		}
+	}
+	return "this node's sources report a halt, such as a closed market"
 }
 
 // isHalted reports whether a halt of a source or of its pair excuses a missing price.

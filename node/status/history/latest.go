@@ -38,6 +38,7 @@ type newestRounds struct {
 	quiet     consensus.Round // latest round in which a quorum found no update necessary
 	halted    consensus.Round // latest round in which this node's sources reported a halt
 	inHalt    bool            // they did so in their latest response
+	filling   error           // Halt.Filling
 }
 
 // newestOf returns a pair's most recent rounds, or the zero value if the pair is not in GP_PAIRS.
@@ -218,7 +219,7 @@ func (h *History) describePrice(attempts []*attempt, v *agreement.Verdict, runni
 		return h.describeCertified(a, v)
 	}
 	if v.Halted {
-		return Price{Pair: pair, State: Halted, Reason: "this node's sources report a halt, such as a closed market", Verdict: v}
+		return Price{Pair: pair, State: Halted, Reason: whyHalted(attempts, pair), Verdict: v}
 	}
 	if q := v.Quiet; q != nil {
 		threshold := global.Percent(h.policy.Threshold(pair), -1)

@@ -21,6 +21,7 @@ type PairSources struct {
 	Error    string         `json:"error,omitempty"`    // why the responses gave no price, such as a disagreement
 	Halted   bool           `json:"halted,omitempty"`   // Error is a halt, such as a closed market
 	Capped   *Capped        `json:"capped,omitempty"`   // set if the pair's cap applies
+	Average  string         `json:"average,omitempty"`  // describes an average, which has no Answers
 }
 
 // Capped is a cap that applies, and the higher price that it replaces.
@@ -80,6 +81,9 @@ func (a SourceAnswer) Label() string {
 // Join formats each response, as in "kraken 3280.5 in 42 ms", and joins them with separator.
 func (p PairSources) Join(separator string) string {
 	var texts []string
+	if p.Average != "" {
+		texts = append(texts, p.Average)
+	}
 	for _, a := range p.Answers {
 		text := a.Label() + ": " + a.Error
 		if a.Price != nil {
@@ -171,6 +175,9 @@ func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
 	if q.Err != nil {
 		p.Error = q.Err.Error()
 		p.Halted = errors.Is(q.Err, price.ErrHalted)
+	}
+	if q.Average != nil {
+		p.Average = q.Average.String()
 	}
 	if !q.Uncapped.IsZero() {
 		p.Capped = &Capped{Cap: q.Price, Uncapped: q.Uncapped}
