@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// Call is an administrative call that the contract's owner sends.
+// Call is a call with which the contract's owner changes the signers.
 type Call struct {
 	// Function is configure, schedule or revoke.
 	Function string
@@ -44,11 +44,7 @@ func (c Call) Calldata() ([]byte, error) {
 	if err := CheckTerm(c.Term); err != nil {
 		return nil, fmt.Errorf("encode %s: %w", c.Function, err)
 	}
-	data, err := gossipPriceABI().Pack(c.Function, c.Term.Members, uint8(c.Term.Quorum), c.lastArgument())
-	if err != nil {
-		return nil, fmt.Errorf("encode %s: %w", c.Function, err)
-	}
-	return data, nil
+	return Encode(c.Function, c.Term.Members, uint8(c.Term.Quorum), c.lastArgument())
 }
 
 func (c Call) lastArgument() any {

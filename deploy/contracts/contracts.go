@@ -48,14 +48,30 @@ func Read(name string) (Contract, error) {
 	return c, nil
 }
 
-// gossipPriceABI parses the embedded ABI once. The result is shared, so callers must not modify it.
-var gossipPriceABI = sync.OnceValue(func() *abi.ABI {
-	c, err := Read("GossipPrice")
+// The embedded ABIs are parsed once. The results are shared, so callers must not modify them.
+var (
+	gossipPriceABI = lazyABI("GossipPrice")
+	priceFeedABI   = lazyABI("PriceFeed")
+)
+
+func lazyABI(name string) func() *abi.ABI {
+	return sync.OnceValue(func() *abi.ABI {
+		c, err := Read(name)
+		if err != nil {
+			panic(err) // only a broken build can cause it
+		}
+		return &c.ABI
+	})
+}
+
+// Encode returns the calldata for one of GossipPrice's functions.
+func Encode(function string, arguments ...any) ([]byte, error) {
+	data, err := gossipPriceABI().Pack(function, arguments...)
 	if err != nil {
-		panic(err) // only a broken build can cause it
+		return nil, fmt.Errorf("encode %s: %w", function, err)
 	}
-	return &c.ABI
-})
+	return data, nil
+}
 
 // Creation returns the data of the transaction that deploys the named contract, and its tail, which is the encoded
 // constructor arguments.
@@ -132,7 +148,7 @@ func NewReport(rows []consensus.Row) (Report, error) {
 }
 
 // Calldata returns the ABI-encoded call to GossipPrice.update with the report.
-func (r *Report) Calldata() ([]byte, error) { return gossipPriceABI().Pack("update", r) }
+func (r *Report) Calldata() ([]byte, error) { return Encode("update", r) }
 
 // ByCertificate groups rows by certificate, oldest round first. Each group can be passed to NewReport.
 // It sorts rows in place.

@@ -27,7 +27,8 @@ func TestErrorTableMatchesContracts(t *testing.T) {
 		}
 	}
 	declaration := regexp.MustCompile(`(?m)^\s*error (\w+)\(`)
-	declared := declaration.FindAllStringSubmatch(text(t, "IGossipPrice.sol")+text(t, "PriceFeed.sol"), -1)
+	sources := text(t, "IGossipPrice.sol") + text(t, "BaseFeed.sol") + text(t, "PriceFeed.sol")
+	declared := declaration.FindAllStringSubmatch(sources, -1)
 	if len(declared) == 0 {
 		t.Error("found no error declarations")
 	}

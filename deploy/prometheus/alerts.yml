@@ -686,6 +686,22 @@ groups:
             `--heartbeat`.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaynodessilent
 
+      # The relay stays ready during a pause, and the pair's round keeps advancing, so no other alert fires.
+      - alert: RelayPairPaused
+        expr: |-
+          gossip_price_relay_paused == 1
+        keep_firing_for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.pair }} is paused on chain (relay {{ $labels.instance }})'
+          description: >-
+            The guardian or the owner has paused the pair on chain, so consumers get no price.
+          action: >-
+            Run `gossip-price status --url http://{{ $labels.instance }}` to list the paused pairs, and find out who
+            paused them and why. Once a price is right, the owner sends the call from `gossip-price contract resume`.
+            If the guardian's key was stolen, the owner must replace the guardian first.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaypairpaused
+
       # Allows twice the relay's heartbeat interval, so that one late push doesn't page anyone.
       - alert: RelayFeedOld
         expr: |-

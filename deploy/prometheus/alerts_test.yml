@@ -688,6 +688,21 @@ tests:
           - {labels: '{instance="a", pair="ETH-USD"}', value: 1}
       - expr: 'count by (instance, pair) (ALERTS{alertname="RelayNodesSilent", alertstate="firing"})'
         eval_time: 6m
+  - name: 'a ready relay with one paused pair, which is then resumed'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_relay_paused{job="gossip-price-relay", instance="a", pair="ETH-USD"}', values: '0 1 1 0x7'}
+      - {series: 'gossip_price_relay_paused{job="gossip-price-relay", instance="a", pair="EUR-USD"}', values: '0x10'}
+      - {series: 'gossip_price_relay_ready{job="gossip-price-relay", instance="a"}', values: '1x10'}
+    promql_expr_test:
+      - expr: 'count by (instance, pair) (ALERTS{alertname="RelayPairPaused", alertstate="firing"})'
+        eval_time: 0m
+      - expr: 'count by (instance, pair) (ALERTS{alertname="RelayPairPaused", alertstate="firing"})'
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{instance="a", pair="ETH-USD"}', value: 1}
+      - expr: 'count by (instance, pair) (ALERTS{alertname="RelayPairPaused", alertstate="firing"})'
+        eval_time: 6m
   - name: 'a stalled mirror triggers only its own alert, unlike one that pauses briefly or only has a warning'
     interval: 1m
     input_series:

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
 )
@@ -14,11 +16,17 @@ import (
 // logBudget logs how many full pushes the daily limit pays for while gas costs GP_RELAYMAXFEE. Both crashes in
 // docs/internals/benchmarks.md used the gas of about 260 full pushes, because with many pairs, most pushes contain
 // only some of them. The chain can't be asked for an estimate yet, so the message says whose gas costs it assumes.
-func (r *Relay) logBudget() {
-	const gasPerPush, gasPerSignature, gasPerPrice = 33_300, 4_800, 17_300 // fitted to docs/internals/gas.md
-	quorum := r.snapshot().settings.At(time.Now()).Quorum
-	gas := big.NewInt(int64(gasPerPush + quorum*gasPerSignature + len(r.Pairs)*gasPerPrice))
-	cost := new(big.Int).Mul(gas, new(big.Int).SetUint64(max(r.MaxFee, 1)))
+func (r *Relay) logBudget(pairs []contracts.Stored) {
+	// These are fitted to docs/internals/gas.md.
+	const gasPerPush, gasPerSignature, gasPerPrice, gasPerFeed = 32_100, 4_600, 16_300, 8_300
+	gas := gasPerPush + r.snapshot().settings.At(time.Now()).Quorum*gasPerSignature
+	for _, stored := range pairs {
+		gas += gasPerPrice
+		if stored.Feed != (signing.Address{}) {
+			gas += gasPerFeed
+		}
+	}
+	cost := new(big.Int).Mul(big.NewInt(int64(gas)), new(big.Int).SetUint64(max(r.MaxFee, 1)))
 	r.Log.Info("pushes that GP_RELAYMAXSPEND buys at GP_RELAYMAXFEE if each has every pair and uses as much gas as "+
 		"on Ethereum; a crash can need 260",
 		"pushes", new(big.Int).Div(r.MaxSpend, cost), "pairs", len(r.Pairs), "gas_per_push", gas)

@@ -82,7 +82,7 @@ func (r *Relay) checkChain() health.Check {
 		check.Remedy = "Run `gossip-price contract check` with the network's current roster, and give the relay " +
 			"that roster if it has one. If both are current, check the nodes in GP_RELAYNODES."
 	}
-	return r.withProviderFaults(check)
+	return r.withProviderFaults(r.withPauses(check))
 }
 
 // rejections returns one reason for each pair whose prices from the nodes are failing verification.

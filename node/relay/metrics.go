@@ -53,6 +53,11 @@ func (r *Relay) registerGauges() gauges {
 			ConstLabels: prometheus.Labels{"pair": string(pair)},
 		}, func() float64 { return global.OneIf(r.isHalted(new(r.snapshot()), i, time.Now())) })
 		with.NewGaugeFunc(prometheus.GaugeOpts{
+			Name:        "gossip_price_relay_paused",
+			Help:        "1 if the pair is paused on chain, so that consumers get no price, else 0.",
+			ConstLabels: prometheus.Labels{"pair": string(pair)},
+		}, func() float64 { return global.OneIf(new(r.snapshot()).isPaused(i)) })
+		with.NewGaugeFunc(prometheus.GaugeOpts{
 			Name:        "gossip_price_relay_nodes_silent",
 			Help:        "1 if the nodes have stopped sending the pair's prices, and report no halt or quiet market, else 0.",
 			ConstLabels: prometheus.Labels{"pair": string(pair)},

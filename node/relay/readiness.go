@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
 	"github.com/gossip-price/gossip-price/node/relay/internal/evmrpc"
@@ -198,6 +199,9 @@ func (r *Relay) explain(s *status, pair price.Pair, seen seenPrice, prices []cac
 		return "the price that was due has been dropped after a signer change"
 	case len(prices) == 0:
 		return "no node has sent a valid price for it; check that it is in the nodes' GP_PAIRS"
+	case seen.Price == nil && !seen.IsAfterResume(prices[len(prices)-1].ObservedTime.Time):
+		return fmt.Sprintf("the pair was resumed at %s, and the nodes have not sent a later price yet",
+			global.RFC3339(seen.ResumedAt))
 	}
 	var causes []string
 	if ahead := s.blockTime.Sub(s.readAt); ahead > min(maxBlockTime, s.settings.MaxAge/4) {

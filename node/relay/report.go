@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
@@ -47,6 +48,7 @@ type reported struct {
 	silence       recurringWarning
 	providers     recurringWarning
 	contractCheck health.Check // as of the last report
+	paused        []price.Pair
 	lowBudget     bool
 }
 
@@ -60,6 +62,7 @@ func (r *Relay) reportLoop(ctx context.Context) {
 	for ctx.Err() == nil {
 		r.reportPushes()
 		r.reportSilence()
+		r.reportPauses()
 		r.reportContractCheck()
 		r.reportProviders()
 		r.reportBudget()

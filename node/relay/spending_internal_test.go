@@ -186,8 +186,10 @@ func TestResentTransactionCountsOnce(t *testing.T) {
 func TestStartupLogSaysHowManyPushesTheLimitsBuy(t *testing.T) {
 	t.Parallel()
 	with(t, func(w *world) {
-		r := w.start(func(o *Options) { o.MaxSpend = big.NewInt(params.Ether / 20) })
-		expectContains(w.t, r.log.String(), "pushes=15 pairs=1")
+		limit := func(o *Options) { o.MaxSpend = big.NewInt(params.Ether / 20) }
+		expectContains(w.t, w.start(limit).log.String(), "pushes=16 pairs=1 gas_per_push=62200")
+		w.asOwner("addFeed", "ETH-USD", uint8(8))
+		expectContains(w.t, w.start(limit).log.String(), "pushes=14 pairs=1 gas_per_push=70500")
 	})
 }
 

@@ -50,7 +50,7 @@ func incidents() []incident {
 func outOfScope() []string {
 	return []string{
 		"NodeDown", "TargetsLost", "NoTargets",
-		"RelayNotReady", "RelayNodesSilent", "RelayFeedOld", "RelayBudgetRunningOut",
+		"RelayNotReady", "RelayNodesSilent", "RelayPairPaused", "RelayFeedOld", "RelayBudgetRunningOut",
 	}
 }
 
