@@ -1,5 +1,6 @@
-// Package admin owns the transactions that a contract's owner sends: deploying it, reconciling it with the roster, and
-// revoking keys. It may use the contracts and read a chain as a relay does, but never uses a key or sends anything.
+// Package admin owns the transactions that a contract's owner sends: deploying it, reconciling it with the roster, adding
+// feeds, pausing pairs and revoking keys. It may use the contracts and read a chain as a relay does, but never uses a
+// key or sends anything.
 //
 // This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
@@ -31,7 +32,8 @@ const (
 type Network struct {
 	contracts.Goal
 	Name           string
-	IsMaxAgeChosen bool // MaxAge is from --max-age, and not the default
+	IsMaxAgeChosen bool   // MaxAge is from --max-age, and not the default
+	Feeds          []Feed // the linked feeds that the contract must have
 }
 
 // DefaultMaxAge returns the longest gap between two prices of a pair, plus a margin for delivery. It returns

@@ -3,19 +3,23 @@ package admin
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // Call is an encoded call for the contract's owner to send, as printed by --json.
 type Call struct {
 	Function string            `json:"function"`
-	Signers  []signing.Address `json:"signers"`
-	Quorum   int               `json:"quorum"`
+	Pair     price.Pair        `json:"pair,omitempty"`
+	Signers  []signing.Address `json:"signers,omitempty"`
+	Quorum   int               `json:"quorum,omitempty"`
 	From     time.Time         `json:"from,omitzero"`
 	MaxAge   int64             `json:"max_age_seconds,omitzero"`
 	Text     string            `json:"call"`
@@ -49,6 +53,17 @@ func encodeCalls(calls ...contracts.Call) ([]Call, error) {
 		})
 	}
 	return printed, nil
+}
+
+// pairCall encodes a call that is due at once, and whose arguments are a pair and any numbers.
+func pairCall(function string, pair price.Pair, numbers ...uint8) (Call, error) {
+	arguments, text := []any{string(pair)}, strconv.Quote(string(pair))
+	for _, number := range numbers {
+		arguments = append(arguments, number)
+		text += fmt.Sprint(", ", number)
+	}
+	data, err := contracts.Encode(function, arguments...)
+	return Call{Function: function, Pair: pair, Text: function + "(" + text + ")", Data: data, When: "at once"}, err
 }
 
 // SendableData returns the calldata that a script can safely send right away. It stops at the first call that

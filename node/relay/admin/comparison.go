@@ -14,8 +14,10 @@ type Comparison struct {
 	Contract    signing.Address `json:"contract"`
 	Network     string          `json:"network"`
 	Owner       signing.Address `json:"owner"`
+	Guardian    signing.Address `json:"guardian,omitzero"`
 	MaxAge      int64           `json:"max_age_seconds"`
 	Terms       []Term          `json:"terms"`
+	Pairs       []Pair          `json:"pairs"`
 	Differences []string        `json:"differences"`
 	Warnings    []string        `json:"warnings"`
 	Calls       []Call          `json:"calls"`
@@ -36,6 +38,8 @@ func (n Network) Compare(state State, owner signing.Address, trustRoster bool, n
 		Network:     state.Network,
 		Owner:       state.Owner,
 		MaxAge:      int64(state.MaxAge / time.Second),
+		Guardian:    state.Guardian,
+		Pairs:       []Pair{},
 		Differences: []string{},
 		Warnings:    []string{},
 		Calls:       []Call{},
@@ -43,21 +47,39 @@ func (n Network) Compare(state State, owner signing.Address, trustRoster bool, n
 	for _, term := range state.Terms {
 		c.Terms = append(c.Terms, Term{term.From, term.Members, term.Quorum})
 	}
-	err := c.compare(state, n, owner, now)
+	// Suggest no calls for another network's contract: they could break it.
+	if err := n.CheckName(state); err != nil {
+		c.addDifference("%v", err)
+		return c, nil
+	}
+	if err := c.compare(state, n, owner, now); err != nil {
+		return nil, err
+	}
 	if len(c.Calls) > 0 && !trustRoster && state.HasUnknownSigners(n.Roster, now) {
 		c.withholdCalls()
 	}
-	return c, err
+	c.describePairs(state)
+	if err := c.compareFeeds(state, n.Feeds); err != nil {
+		return nil, err
+	}
+	if len(c.Calls) > 0 && state.Owner == (signing.Address{}) {
+		c.addDifference("the contract has no owner and cannot be reconfigured; deploy a new contract")
+		c.Calls = []Call{}
+	}
+	return c, nil
 }
 
-// compare fills in the differences, warnings and calls.
-func (c *Comparison) compare(state State, network Network, owner signing.Address, now time.Time) (err error) {
-	// Suggest no calls for another network's contract: they could break it.
-	if network.Name != "" && network.Name != state.Network {
-		c.addDifference("the contract belongs to network %.80q, not %q, and this cannot be changed; "+
-			"check the address or deploy a new contract", state.Network, network.Name)
-		return nil
+// CheckName returns an error if the contract belongs to another network.
+func (n Network) CheckName(state State) error {
+	if n.Name != "" && n.Name != state.Network {
+		return fmt.Errorf("the contract belongs to network %.80q, not %q, and this cannot be changed; "+
+			"check the address or deploy a new contract", state.Network, n.Name)
 	}
+	return nil
+}
+
+// compare fills in the differences, warnings and calls that concern the owner and the roster.
+func (c *Comparison) compare(state State, network Network, owner signing.Address, now time.Time) (err error) {
 	if owner != (signing.Address{}) && owner != state.Owner {
 		c.addDifference("the owner is %s, not %s; the current owner must call transferOwnership, "+
 			"then the new owner must call acceptOwnership", state.Owner, owner)
@@ -73,10 +95,6 @@ func (c *Comparison) compare(state State, network Network, owner signing.Address
 	c.warn(state, network, now)
 	plan := c.plan(state, network, now)
 	c.Differences = append(c.Differences, plan.Differences...)
-	if len(plan.Calls) > 0 && state.Owner == (signing.Address{}) {
-		c.addDifference("the contract has no owner and cannot be reconfigured; deploy a new contract")
-		return nil
-	}
 	c.Calls, err = encodeCalls(plan.Calls...)
 	return err
 }

@@ -11,27 +11,41 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/relay/internal/evmrpc"
 )
 
 // chainTimeout is the total time allowed for the requests of ReadState.
 const chainTimeout = 30 * time.Second
 
+var errOtherContract = errors.New("is not a GossipPrice contract")
+
 // State is the state of a GossipPrice at the latest block.
 type State struct {
 	contracts.Settings
-	Address signing.Address
-	Network string
-	Owner   signing.Address
-	Pending signing.Address // may call acceptOwnership; zero if no transfer is under way
+	Address  signing.Address
+	Network  string
+	Owner    signing.Address
+	Pending  signing.Address // may call acceptOwnership; zero if no transfer is under way
+	Guardian signing.Address // may pause a pair; zero if there is none
+	CanPause bool            // the contract has pauses and linked feeds
+
+	Pairs    map[price.Pair]contracts.Stored // those that ReadState was asked for
+	Decimals map[price.Pair]int              // of the linked feeds that ReadState was asked for
+}
+
+// Query names the pairs to read, besides a contract's settings.
+type Query struct {
+	Pairs    []price.Pair
+	Decimals []price.Pair // those of Pairs whose linked feed's decimals are needed, at one request each
 }
 
 // ReadState reads a contract's state with the same requests as a relay. rpc is a URL, or a list as in GP_RELAYRPC.
 // Its secrets are redacted from errors.
-func ReadState(ctx context.Context, rpc string, address signing.Address) (State, error) {
+func ReadState(ctx context.Context, rpc string, address signing.Address, query Query) (State, error) {
 	ctx, cancel := context.WithTimeout(ctx, chainTimeout)
 	defer cancel()
-	state, err := readState(ctx, rpc, address)
+	state, err := readState(ctx, rpc, address, query)
 	if size, tooLong := errors.AsType[*http.MaxBytesError](err); tooLong {
 		return State{}, fmt.Errorf("RPC response exceeds %d MiB; check the RPC URL", size.Limit>>20)
 	}
@@ -41,7 +55,12 @@ func ReadState(ctx context.Context, rpc string, address signing.Address) (State,
 	return state, contracts.PlainError(err, rpc)
 }
 
-func readState(ctx context.Context, rpc string, at signing.Address) (State, error) {
+// IsWrongAddress reports whether ReadState failed because the address has no GossipPrice that this version can use.
+func IsWrongAddress(err error) bool {
+	return errors.Is(err, errOtherContract) || errors.Is(err, contracts.ErrNoContract) || errors.Is(err, contracts.ErrV1Contract)
+}
+
+func readState(ctx context.Context, rpc string, at signing.Address, query Query) (State, error) {
 	deadline, _ := ctx.Deadline()
 	connection, err := evmrpc.DialList(ctx, rpc, 0, time.Until(deadline)/3) // a hanging provider must leave time for a spare
 	if err != nil {
@@ -54,19 +73,52 @@ func readState(ctx context.Context, rpc string, at signing.Address) (State, erro
 	}
 	deployed, err := contracts.Open(ctx, evmrpc.New(connection), common.Address(at))
 	if _, reverted := errors.AsType[contracts.Refusal](err); reverted {
-		return State{}, fmt.Errorf("%s is not a GossipPrice contract; "+
-			"if it is a PriceFeed, use the address returned by its gossipPrice()", at)
+		return State{}, fmt.Errorf("%s %w; if it is a feed, use the address returned by its gossipPrice()", at, errOtherContract)
 	}
 	if err != nil {
 		return State{}, err
 	}
-	state := State{Address: at, Network: deployed.Network}
+	state := State{Address: at, Network: deployed.Network, CanPause: deployed.CanPause}
 	if state.Settings, err = deployed.Settings(ctx, nil); err != nil {
 		return State{}, err
 	}
 	if len(state.Terms) == 0 {
-		return State{}, fmt.Errorf("%s is not a GossipPrice contract: terms() returned an empty list", at)
+		return State{}, fmt.Errorf("%s %w: terms() returned an empty list", at, errOtherContract)
 	}
-	state.Owner, state.Pending, err = deployed.Owners(ctx)
+	if state.Owner, state.Pending, err = deployed.Owners(ctx); err != nil {
+		return State{}, err
+	}
+	if state.Guardian, err = deployed.Guardian(ctx); err != nil {
+		return State{}, err
+	}
+	err = state.readPairs(ctx, deployed, query)
 	return state, err
+}
+
+func (s *State) readPairs(ctx context.Context, deployed *contracts.Deployed, query Query) error {
+	if len(query.Pairs) == 0 {
+		return nil
+	}
+	stored, err := deployed.Newest(ctx, nil, query.Pairs)
+	if err != nil {
+		return err
+	}
+	s.Pairs, s.Decimals = map[price.Pair]contracts.Stored{}, map[price.Pair]int{}
+	for i, pair := range query.Pairs {
+		s.Pairs[pair] = stored[i]
+	}
+	for _, pair := range query.Decimals {
+		if feed := s.Pairs[pair].Feed; feed != (signing.Address{}) {
+			if s.Decimals[pair], err = deployed.FeedDecimals(ctx, feed); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Knows reports whether the contract has had a price or a pause for a pair, which rules out a typo.
+func (s *State) Knows(pair price.Pair) bool {
+	stored := s.Pairs[pair]
+	return stored.Price != nil || stored.Paused || !stored.ResumedAt.IsZero()
 }

@@ -23,9 +23,9 @@ func Command(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "contract",
 		Short: "Deploy and manage the on-chain price contracts",
-		Long: `Print the transaction data needed to deploy and manage the GossipPrice and
-PriceFeed contracts. These commands never use a private key or send a
-transaction: submit the data with cast, a wallet or a multisig.
+		Long: `Print the transaction data needed to deploy and manage the GossipPrice contract
+and its feeds. These commands never use a private key or send a transaction:
+submit the data with cast, a wallet or a multisig.
 
 See docs/guides/contracts.md for a walkthrough.`,
 		// The default error would suggest the first subcommand alphabetically, but users start with deploy.
@@ -35,7 +35,7 @@ See docs/guides/contracts.md for a walkthrough.`,
 	}
 	c.AddCommand(
 		deployCommand(env), feedCommand(env), checkCommand(env),
-		scheduleCommand(env), revokeCommand(env))
+		scheduleCommand(env), pauseCommand(env), resumeCommand(env), revokeCommand(env))
 	return c
 }
 

@@ -13,6 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/org"
 	"github.com/gossip-price/gossip-price/node/relay/admin"
 )
@@ -69,7 +71,7 @@ func (n *networkFlags) readSource(source string, now time.Time) (org.Network, er
 	if err := n.validate(); err != nil {
 		return org.Network{}, err
 	}
-	if info, err := os.Stat(source); err == nil && info.IsDir() {
+	if isDir(source) {
 		if n.quorum != 0 {
 			return org.Network{}, errors.New(
 				"--quorum cannot be used with a directory; change the quorum with 'org change --quorum'")
@@ -89,6 +91,25 @@ func (n *networkFlags) readSource(source string, now time.Time) (org.Network, er
 			"the roster does not set a quorum; pass --quorum with the nodes' GP_MINIMUMSIGNERCOUNT")
 	}
 	return org.Network{Roster: members}, members.Check(now)
+}
+
+// signedPairs returns the GP_PAIRS of source if that is a directory, and otherwise that of the environment.
+func signedPairs(source string) ([]price.Pair, error) {
+	list := os.Getenv("GP_PAIRS")
+	if isDir(source) {
+		settings, err := org.ReadSettings(source)
+		if err != nil {
+			return nil, err
+		}
+		list = settings["GP_PAIRS"]
+	}
+	cfg, err := config.Parse(map[string]string{"GP_PAIRS": list})
+	return cfg.Pairs, err
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
 }
 
 func (n *networkFlags) validate() error {
