@@ -89,7 +89,7 @@ const (
 	wantMaxFee = "set the highest gas price that the relay may pay, in gwei. The contract's price freezes while gas " +
 		"costs more. On Ethereum, 1500 covers the recorded crashes (see docs/guides/relay.md)"
 	wantMaxSpend = "set the most that the relay may spend per day, in the native token. The contract's price freezes " +
-		"once that is spent. On Ethereum, 25 covers the recorded crashes for one pair, and 150 for 20 pairs " +
+		"once that is spent. On Ethereum, 30 covers the recorded crashes for one pair, and 220 for 20 pairs " +
 		"(see docs/guides/relay.md)"
 )
 

@@ -62,7 +62,7 @@ func TestOnlyARelayRequiresItsLimits(t *testing.T) {
 	t.Setenv("HOME", home)
 	const rpc = "https://rpc.example"
 	mustLoad(t, map[string]string{"GP_RELAYRPC": rpc, "GP_RELAYCONTRACT": anvil})
-	const want = "GP_RELAYMAXFEE…1500…\n  GP_RELAYMAXSPEND…25"
+	const want = "GP_RELAYMAXFEE…1500…\n  GP_RELAYMAXSPEND…30"
 	if _, _, err := config.LoadRelay(); err == nil || !message.Mentions(err.Error(), want) {
 		t.Errorf("LoadRelay without limits: got %v, want %s", err, want)
 	}

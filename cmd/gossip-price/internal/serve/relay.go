@@ -31,7 +31,7 @@ GP_DATADIR.
 GP_RELAYMAXFEE and GP_RELAYMAXSPEND limit what it pays, and have no default.
 See docs/guides/relay.md to choose them, and for the other settings.`,
 		Example: `  GP_RELAYRPC=https://RPC GP_RELAYCONTRACT=0x... \
-    GP_RELAYMAXFEE=1500 GP_RELAYMAXSPEND=25 \
+    GP_RELAYMAXFEE=1500 GP_RELAYMAXSPEND=30 \
     GP_RELAYNODES=http://10.0.0.7:9000 gossip-price relay acme`,
 		Args: cli.OptionalArg,
 		RunE: func(c *cobra.Command, args []string) error {
