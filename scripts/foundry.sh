@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Lints and tests MockGossipPrice.sol and the Foundry example in docs/examples/foundry.
+# Lints and tests MockGossipPrice.sol and the Foundry example in docs/examples/foundry, and runs the contracts'
+# invariant tests in test/foundry.
 # usage: scripts/foundry.sh
 #
 # It installs the pinned forge and solc from npm into a temporary directory. As root on Debian, it also installs
@@ -29,20 +30,36 @@ need_forge() {
   export FOUNDRY_SOLC=$PWD/scripts/solc.sh FOUNDRY_OFFLINE=true FOUNDRY_OUT=$tmp/out FOUNDRY_CACHE_PATH=$tmp/cache
 }
 
-main() {
+# check_example tests the example with the commands from its guide.
+check_example() (
   local commands files=(src test "$PWD/deploy/contracts/MockGossipPrice.sol")
   local pools=$PWD/test/onchain/testdata/uniswap/Pools.sol # forge lint would need its imports and an older compiler
+  commands=$(block docs/guides/solidity.md 'cd docs/examples/foundry')
+  say "example: forge test"
+  FOUNDRY_DENY=warnings bash -ec "$commands"
+  cd docs/examples/foundry
+  say "example: forge fmt"
+  forge fmt --check "${files[@]}" "$pools"
+  say "example: forge lint"
+  forge lint --deny warnings "${files[@]}"
+)
+
+check_invariants() (
+  cd test/foundry
+  say "invariants: forge test"
+  FOUNDRY_DENY=warnings FOUNDRY_INVARIANT_FAILURE_PERSIST_DIR=$tmp/failures forge test
+  say "invariants: forge fmt"
+  forge fmt --check
+  say "invariants: forge lint"
+  forge lint --deny warnings
+)
+
+main() {
   need node nodejs
   need npm npm
   need_forge
-  commands=$(block docs/guides/solidity.md 'cd docs/examples/foundry')
-  say "forge test"
-  FOUNDRY_DENY=warnings bash -ec "$commands"
-  cd docs/examples/foundry
-  say "forge fmt"
-  forge fmt --check "${files[@]}" "$pools"
-  say "forge lint"
-  forge lint --deny warnings "${files[@]}"
+  check_example
+  check_invariants
   say "passed in $SECONDS s"
 }
 

@@ -7,6 +7,8 @@ import {MockGossipPrice} from "gossip-price/MockGossipPrice.sol";
 import {Test} from "./Test.sol";
 
 interface IOwned is IGossipPrice {
+    function pause(string calldata pair) external;
+    function resume(string calldata pair) external;
     function revoke(address[] calldata signers, uint8 quorum, uint32 maxAge) external;
 }
 
@@ -32,9 +34,9 @@ contract MockTest is Test {
     /// forge-config: default.fuzz.runs = 32
     function testSameReads(uint256 seed) public {
         compareReads();
-        for (uint256 step = 0; step < 24; step++) {
+        for (uint256 step = 0; step < 32; step++) {
             seed = uint256(keccak256(abi.encode(seed)));
-            uint256 action = seed % 16;
+            uint256 action = seed % 20;
             uint16 n = uint16((seed >> 8) % 5000);
             if (action == 0) {
                 real.revoke(signers, 1, 11 minutes);
@@ -45,6 +47,10 @@ contract MockTest is Test {
             } else if (action == 3) {
                 realFeed = vm.deployCode("../../../deploy/contracts/PriceFeed.json", abi.encode(real, PAIR, n % 19));
                 mockFeed = vm.deployCode("../../../deploy/contracts/PriceFeed.json", abi.encode(mock, PAIR, n % 19));
+            } else if (action == 4) {
+                compareWrite(abi.encodeCall(real.pause, (PAIR)));
+            } else if (action < 8) {
+                compareWrite(abi.encodeCall(real.resume, (PAIR))); // both revert unless the pair is paused
             } else {
                 round += 10;
                 uint128 price = uint128((seed >> 129) >> (n % 128)) + 1;
@@ -97,6 +103,9 @@ contract MockTest is Test {
         string[] memory pairs = new string[](2);
         (pairs[0], pairs[1]) = ("BTC-USD", PAIR);
         compare(address(real), address(mock), abi.encodeCall(real.newest, (pairs)));
+        compare(address(real), address(mock), abi.encodeCall(real.status, (pairs)));
+        compare(address(real), address(mock), abi.encodeCall(real.paused, (PAIR)));
+        compare(address(real), address(mock), abi.encodeCall(real.feedOf, (PAIR)));
         compare(address(real), address(mock), abi.encodeCall(real.latest, (PAIR)));
         compare(address(real), address(mock), abi.encodeCall(real.tryLatest, (PAIR)));
         compare(realFeed, mockFeed, abi.encodeWithSignature("latestRoundData()"));
@@ -112,6 +121,13 @@ contract MockTest is Test {
         (bool okA, bytes memory resultA) = a.staticcall(data);
         (bool okB, bytes memory resultB) = b.staticcall(data);
         vm.assertEq(abi.encode(okA, resultA), abi.encode(okB, resultB));
+    }
+
+    /// Sends a call to both contracts, and requires the same result or the same revert data.
+    function compareWrite(bytes memory data) private {
+        (bool okReal, bytes memory resultReal) = address(real).call(data);
+        (bool okMock, bytes memory resultMock) = address(mock).call(data);
+        vm.assertEq(abi.encode(okReal, resultReal), abi.encode(okMock, resultMock));
     }
 
     /// Signs a report with one price, whose digest is therefore also the Merkle root.
