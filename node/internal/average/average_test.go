@@ -54,16 +54,16 @@ func whole(n int) price.Price {
 	return p
 }
 
-func certificate(round consensus.Round, pair price.Pair, p price.Price) *consensus.Certificate {
-	report := &consensus.Report{Attempt: consensus.Attempt{Round: round}, Answers: []consensus.Answer{{Pair: pair, Price: p}}}
-	return &consensus.Certificate{Report: report, Pairs: []price.Pair{pair}}
+func certificate(round consensus.Round, p price.Price) *consensus.Certificate {
+	report := &consensus.Report{Attempt: consensus.Attempt{Round: round}, Answers: []consensus.Answer{{Pair: eth, Price: p}}}
+	return &consensus.Certificate{Report: report, Pairs: []price.Pair{eth}}
 }
 
 // sign advances the clock by one 10-minute round for each price. A price of 0 is a round without one.
 func (r *rig) sign(prices ...int) {
 	for _, n := range prices {
 		if n > 0 {
-			r.Certified(certificate(r.now, eth, whole(n)))
+			r.Certified(certificate(r.now, whole(n)))
 		}
 		r.now += 600
 	}
@@ -98,7 +98,7 @@ func TestAverageWeightsSignedPricesByTime(t *testing.T) {
 		r := newRig(t, 10*time.Minute, c.heartbeat, "AVG-USD: {average: ETH-USD, "+c.keys+"}")
 		r.EndLoading()
 		r.sign(c.prices...)
-		r.Certified(certificate(r.now, eth, whole(7))) // the window ends before this round's own price
+		r.Certified(certificate(r.now, whole(7))) // the window ends before this round's own price
 		q := r.quote(price.Quote{Price: whole(7)})
 		if q.Price.String() != c.want && (q.Err == nil || !q.Price.IsZero() || !message.Mentions(q.Err.Error(), c.want)) {
 			t.Errorf("%s: got %s (%v), want %s", name, q.Price, q.Err, c.want)
@@ -155,13 +155,13 @@ func TestAverageDoesNotDependOnTheOrderOfArrival(t *testing.T) {
 				round, n := r.now-consensus.Round(interval*age), 1+random.IntN(5000)
 				switch action := random.IntN(20); {
 				case action == 0:
-					r.Forget([]*consensus.Certificate{certificate(round, eth, whole(n))})
+					r.Forget([]*consensus.Certificate{certificate(round, whole(n))})
 					delete(signed, round)
 				case action == 1:
 					r.Stored(&consensus.Row{Pair: eth, Price: whole(n), RoundTime: consensus.Time{Time: round.Start()}})
 					signed[round] = n
 				case action > 3:
-					r.Certified(certificate(round, eth, whole(n)))
+					r.Certified(certificate(round, whole(n)))
 					signed[round] = cmp.Or(signed[round], n)
 				}
 			}
