@@ -33,6 +33,16 @@ func TestHaltExcusesAnOldPriceOnlyWhileItIsReported(t *testing.T) {
 	})
 }
 
+func TestHaltExplainsAMissingPriceButDoesNotExcuseIt(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		r := w.start()
+		r.expectChain(health.Failing, "check that it is in the nodes' GP_PAIRS")
+		r.update(func(s *status) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
+		r.expectChain(health.Failing, "the nodes report a halt")
+	})
+}
+
 func TestHaltDoesNotExcuseALateDeliveryAfterIt(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()

@@ -197,6 +197,8 @@ func (r *Relay) explain(s *status, pair price.Pair, seen seenPrice, prices []cac
 		return "cannot get the price from any node: " + s.nodeErr.Error()
 	case len(due) == 0 && seen.owed != nil:
 		return "the price that was due has been dropped after a signer change"
+	case len(prices) == 0 && now.Sub(s.haltedAt[pair]) <= 2*haltInterval:
+		return "the nodes report a halt, such as a closed market or an average whose window is still filling"
 	case len(prices) == 0:
 		return "no node has sent a valid price for it; check that it is in the nodes' GP_PAIRS"
 	case seen.Price == nil && !seen.IsAfterResume(prices[len(prices)-1].ObservedTime.Time):
