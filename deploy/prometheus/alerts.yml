@@ -472,6 +472,24 @@ groups:
             or add a source in GP_SOURCES or GP_FEEDS.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#sourcewrong
 
+      - alert: PriceCapped
+        expr: |-
+          max by (job, network) (gossip_price_check{name="caps"}) >= 1
+        for: 1m
+        keep_firing_for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A price is above its cap'
+          description: >-
+            Nodes sign the cap instead of the price. If the price is right, the asset is underpriced, which can
+            cause liquidations.
+          action: >-
+            Run `gossip-price status --url http://{{ range printf "topk(1,
+            gossip_price_check{job=%q,network=%q,name=~'caps'})" $labels.job $labels.network | query }}{{
+            .Labels.instance }}{{ end }}` for both values, and compare them with a price that you trust. If the price
+            is right, raise `cap` or `cap_growth` on every node.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#pricecapped
+
       - alert: ClockOff
         expr: |-
           max by (job, network, instance) (abs(gossip_price_clock_offset_seconds))

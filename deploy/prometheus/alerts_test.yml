@@ -688,6 +688,19 @@ tests:
           - {labels: '{instance="a", pair="ETH-USD"}', value: 1}
       - expr: 'count by (instance, pair) (ALERTS{alertname="RelayNodesSilent", alertstate="firing"})'
         eval_time: 6m
+  - name: 'a cap that applies on two nodes, and one that applies only briefly in another network'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_check{job="gossip-price", network="x", instance="a", name="caps"}', values: '0 1x9'}
+      - {series: 'gossip_price_check{job="gossip-price", network="x", instance="b", name="caps"}', values: '0 1x9'}
+      - {series: 'gossip_price_check{job="gossip-price", network="y", instance="c", name="caps"}', values: '0 1 0x8'}
+    promql_expr_test:
+      - expr: 'count by (network) (ALERTS{alertname="PriceCapped", alertstate="firing"})'
+        eval_time: 1m
+      - expr: 'count by (network) (ALERTS{alertname="PriceCapped", alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{network="x"}', value: 1}
   - name: 'a ready relay with one paused pair, which is then resumed'
     interval: 1m
     input_series:
