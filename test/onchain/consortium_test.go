@@ -170,8 +170,8 @@ func (c *consortium) deployContract() {
 	c.startChain(defaultRules, &page{t: c.t, blocks: blocksOf(c.read("../../docs/guides/contracts.md"))})
 	c.run(c.guide("contracts", "contract deploy"))
 	c.owner = c.deploySafe(4, 3)
-	output := c.run(c.guide("contracts", "transferOwnership", "0xYOURSAFE", c.owner.address))
-	c.sendAsOwner(c.find(`(0x\w{8})\n$`, output))
+	c.run(c.guide("contracts", "transferOwnership", "0xYOURSAFE", c.owner.address))
+	c.sendAsOwner(c.acceptOwnership())
 }
 
 func (c *consortium) sendAsOwner(data string) {

@@ -28,23 +28,29 @@ type operator struct {
 	nodes map[string]func() // the function that stops each node
 }
 
-// The test runs every command block in docs/guides/contracts.md in order, and the consumer in docs/guides/solidity.md.
+// The test runs every command block in docs/guides/contracts.md in order, and the consumers in docs/guides/solidity.md.
 // Its chain has the oldest supported rules. The consortium's and the TypeScript client's tests use anvil's default.
 func TestContractGuidesWorkEndToEnd(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	guide := openPage(t, s.read("../../docs/guides/contracts.md"))
 	o := &operator{shell: s, page: guide, nodes: map[string]func(){}}
-	o.startNetwork()
+	o.startNetwork("BTC-USD", "SOL-USD")
+	neverPushed := o.latestRound()
 	o.deploy(berlinRules)
 	o.pushFirstPrice()
 	o.readFromSolidity()
 	o.transferToMultisig()
+	o.settle(neverPushed)
 	o.run("cast send $LEGACY $CONTRACT $(gossip-price contract check acme --max-age 3m --data) --private-key $KEY")
 	o.changeRoster()
 	o.revoke()
 	o.expect(o.run("cast call $CONTRACT 'settings()(address[],uint8,uint32)'"), "\n180\n") // both kept the raised maxAge
-	guide.next("MAX_AGE=")                                                                 // TestWrongPriceStaysClearedOnlyAfterMaxAge runs these two
+
+	guide.next("setGuardian") // TestAaveFollowsDepegCapsPauseAndResume runs these three
+	guide.next("contract pause")
+	guide.next("contract resume")
+	guide.next("MAX_AGE=") // TestWrongPriceStaysClearedOnlyAfterMaxAge runs these two
 	guide.next("--wrong-price")
 }
 
@@ -53,24 +59,28 @@ func (o *operator) freeAddress() string { return fmt.Sprint("127.0.0.1:", cluste
 // startNetwork starts a network with short rounds and recorded prices. node4 is the operator's own node.
 // It signs ETH-USD and any other pairs that are given.
 func (o *operator) startNetwork(others ...string) {
-	pairs := strings.Join(append([]string{"ETH-USD"}, others...), ",")
 	source := o.freeAddress()
 	o.start("gossip-price replay-prices --step 1s --addr " + source + " --also=" + strings.Join(others, ","))
-	o.createNetwork(source)
-	o.run("echo GP_PAIRS=" + pairs + " >>acme/network.env")
+	o.run("GP_PRICEURL=http://" + source)
+	o.createNetwork()
+	o.startNodes(append([]string{"ETH-USD"}, others...))
+}
+
+func (o *operator) startNodes(pairs []string) {
+	o.run("echo GP_PAIRS=" + strings.Join(pairs, ",") + " >>acme/network.env")
 	for _, name := range []string{"bootstrap", "node1", "node2", "node3", "node4"} {
 		o.nodes[name] = o.start("sh acme/local.sh " + name)
 	}
 }
 
-// createNetwork creates acme, whose nodes get their prices from the given address.
-func (o *operator) createNetwork(source string) {
+// createNetwork creates acme, whose nodes get their prices from $GP_PRICEURL.
+func (o *operator) createNetwork() {
 	api := o.freeAddress()
 	o.run(fmt.Sprintf(`gossip-price org new acme
 		printf '%%s\n' GP_FETCHPRICEINTERVAL=2s GP_SETTLEPERIOD=1s GP_FLUSHINTERVAL=1s >>acme/network.env
 		sed -i.old 's/^GP_APIADDR=/[ "$1" = node4 ] || &/' acme/local.sh
-		BOOTSTRAP_PORT=%d GP_PRICEURL=http://%s GP_SOURCES=coinbase GP_APIADDR=%s GP_RELAYNODES=http://%[3]s`,
-		cluster.FreePort(o.t), source, api))
+		BOOTSTRAP_PORT=%d GP_SOURCES=coinbase GP_APIADDR=%s GP_RELAYNODES=http://%[2]s`,
+		cluster.FreePort(o.t), api))
 }
 
 // The rules of a chain, as flags for anvil.
@@ -96,8 +106,20 @@ func (s *shell) startChain(rules string, guide *page) {
 
 func (o *operator) deploy(rules string) {
 	o.startChain(rules, o.page)
-	o.expect(o.run(o.page.next("contract deploy")), matchesRoster)
+	o.deployContract()
 	o.run(o.page.next("contract feed"))
+}
+
+// deployContract deploys the contract with a linked feed for each pair, and returns what 'contract check' lists.
+func (o *operator) deployContract() (listing string) {
+	const maxCommands = 6
+	block := o.page.next("contract deploy")
+	if commands := regexp.MustCompile(`\b(gossip-price|cast \w+|send) `).FindAllString(block, -1); len(commands) > maxCommands {
+		o.t.Errorf("the deployment takes the commands %q, want at most %d", commands, maxCommands)
+	}
+	listing = o.run(block)
+	o.expect(listing, matchesRoster)
+	return listing
 }
 
 func (o *operator) pushFirstPrice() {
@@ -108,16 +130,35 @@ func (o *operator) pushFirstPrice() {
 	if len(price) != len(answer)+10 || !strings.HasPrefix(price, answer) {
 		o.t.Errorf("the contract's price is %s and the feed's is %s, want the same value with 10 fewer decimals", price, answer)
 	}
+	o.checkUnlinkedFeed()
 	o.page.next("gossip-price relay") // startRelay runs this block
 	o.startRelay()
 }
 
+// checkUnlinkedFeed checks that the guide's unlinked feed returns the contract's price with all 18 decimals.
+func (o *operator) checkUnlinkedFeed() {
+	o.t.Helper()
+	block := o.latestBlock()
+	want := o.number(atBlock(callLatest, block))
+	data := o.run(atBlock("cast call $UNLINKED 'latestRoundData()(uint80,int256,uint256,uint256,uint80)'", block))
+	if got := o.find(`\n(\d+)`, data); got != want {
+		o.t.Errorf("the unlinked feed's price is %s, want %s", got, want)
+	}
+}
+
+// relay is a running relay.
+type relay struct {
+	url  string
+	stop func()
+}
+
 // startRelay funds and starts the guide's relay, which pushes every round.
-func (o *operator) startRelay() {
+func (o *operator) startRelay() *relay {
 	payer := o.find(`0x\w{40}`, o.run("mkdir -p .gossip-price; gossip-price keygen --out .gossip-price/relay.key"))
 	o.run("cast rpc anvil_setBalance " + payer + " 0xffffffffffffffff")
-	relay := o.guide("contracts", "gossip-price relay", "127.0.0.1:9001", o.freeAddress())
-	o.start("GP_RELAYHEARTBEAT=1s " + relay)
+	api := o.freeAddress()
+	command := o.guide("contracts", "gossip-price relay", "127.0.0.1:9001", api)
+	return &relay{url: "http://" + api, stop: o.start("GP_RELAYHEARTBEAT=1s " + command)}
 }
 
 // readFromSolidity compiles, deploys and calls the consumer in the Solidity guide.
@@ -135,44 +176,11 @@ func (o *operator) readFromSolidity() {
 	}
 	guide.next("oracle.read(") // TestConsumerAcceptsTypeScriptReports runs these two
 	guide.next("client.report(")
+	guide.next("contract Settlement") // settle runs this block
 	// scripts/foundry.sh runs the remaining blocks: an excerpt from the example's tests, and the commands.
 	example := o.read("../../docs/examples/foundry/test/Shop.t.sol")
 	o.expect(regexp.MustCompile(`(?m)^ +`).ReplaceAllString(example, ""), guide.next("new MockGossipPrice"))
 	guide.next("forge test")
-}
-
-// transferToMultisig hands the contract to a 3-of-4 Safe, which schedules a change and cancels it. The Safe then
-// returns the contract, because the later sections send their calls with the deployer's key.
-func (o *operator) transferToMultisig() {
-	const members, quorum = 4, 3
-	multisig := o.deploySafe(members, quorum)
-	approve := func(data string) {
-		o.t.Helper()
-		output, _ := multisig.send("$CONTRACT", data, quorum-1)
-		o.expect(output, "GS020") // too few signatures
-		if output, succeeded := multisig.send("$CONTRACT", data, quorum); !succeeded {
-			o.t.Fatalf("%s with %d approvals: got a failure, want success:\n%s", data, quorum, output)
-		}
-	}
-	accept := regexp.MustCompile(`0x\w{8}\n$`).FindString(
-		o.run(o.page.next("transferOwnership", "0xYOURSAFE", multisig.address)))
-	review := o.page.next("contract check accepted")
-	o.run("cp -Rp acme accepted")
-	o.expect(o.mustFail(review), "must call acceptOwnership")
-	approve(accept)
-	o.expect(o.run(review), matchesRoster)
-
-	o.run("gossip-price org change accepted --add node9 --remove node1 --at +48h")
-	schedule := o.mustFail(strings.TrimSpace(review) + " 2>/dev/null")
-	o.expect(o.mustFail("cast send $LEGACY $CONTRACT --private-key $KEY "+schedule),
-		strings.TrimSpace(o.run("cast sig 'OwnableUnauthorizedAccount(address)'")))
-	approve(schedule)
-	o.expect(o.run(review), matchesRoster)
-
-	approve(o.mustFail("gossip-price contract check acme --data --roster-is-current 2>/dev/null"))
-	approve(o.run("cast calldata 'transferOwnership(address)' $OWNER"))
-	o.run("cast send $LEGACY $CONTRACT 'acceptOwnership()' --private-key $KEY")
-	o.run("gossip-price contract check acme --owner $OWNER")
 }
 
 func (o *operator) mustFail(script string) string {
@@ -212,12 +220,13 @@ func (o *operator) awaitRoundAfter(date time.Time) {
 }
 
 func (o *operator) revoke() {
-	o.expect(o.run(o.page.next("contract revoke")), "1 (success)")
+	o.expect(o.run(o.page.next("contract revoke")), receiptSucceeded)
 	output, hasPrice := o.try(callLatest)
 	if hasPrice {
 		o.t.Errorf("latest() returned %s after the revocation, want it to revert", output)
 	}
-	o.expect(output, strings.TrimSpace(o.run("cast sig 'NoPrice(string)'")))
+	o.expect(output, o.selector("NoPrice(string)"))
+	o.expect(o.mustFail("cast call $FEED 'latestRoundData()'"), "execution reverted")
 	o.run(`[ -z "$(gossip-price contract check acme --data)" ]`)
 }
 

@@ -4,6 +4,7 @@ package onchain_test
 
 import (
 	"fmt"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -13,13 +14,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
 // feedSecret is the API key of the fund and of the RPC.
 const feedSecret = "k3y-that-must-not-leak"
+
+// depeg is a market in which USDT is at $0.90.
+var depeg = market{"USDT-USD": "0.9", "BNB-USDT": "600", "XYZ-USDT": "2.5", "ETH-USD": "3000"}
 
 // The test runs every block in docs/guides/feeds.md. The exchanges and the fund's API are mocks, and the contracts
 // run on anvil.
@@ -28,12 +30,15 @@ func TestFeedsGuideYieldsDocumentedPrices(t *testing.T) {
 	s := newShell(t)
 	o := &operator{shell: s, page: openPage(t, s.read("../../docs/guides/feeds.md"))}
 	o.write("eth.csv", "time,close\n2026-01-01T00:00:00Z,3000\n")
-	o.run("GP_PRICEURL=" + o.startExchanges() + " GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0 GP_MINIMUMSIGNERCOUNT=1")
+	exchanges := o.startExchanges(depeg)
+	o.run("GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0 GP_MINIMUMSIGNERCOUNT=1")
 	o.expect(o.run("(set -a\n"+o.page.next("GP_SOURCES=")+"gossip-price doctor)"), "BNB-USD is 540\n")
 	o.priceUSDTOnlyCoin()
 	o.priceFund()
 	o.priceClosingMarket()
 	o.priceStakedToken()
+	o.capStablecoin(exchanges)
+	o.priceAverage(exchanges)
 	o.write("feeds.yaml", o.page.next("symbols:"))
 	o.expect(o.run("GP_PAIRS=RON-USD gossip-price doctor"), "RON-USD is 0.22\n")
 	o.page.next("docker-compose.override.yaml") // scripts/compose-e2e.sh runs it
@@ -44,36 +49,10 @@ func (o *operator) write(name, text string) {
 	o.check(os.WriteFile(filepath.Join(o.dir, name), []byte(text), 0o600))
 }
 
-// startExchanges mocks the exchanges during a depeg, with USDT at $0.90.
-func (o *operator) startExchanges() string {
-	var replays []*source.Replay
-	for pair, p := range map[price.Pair]string{"USDT-USD": "0.9", "BNB-USDT": "600", "XYZ-USDT": "2.5", "ETH-USD": "3000"} {
-		csv := strings.NewReader("time,close\n2026-01-01T00:00:00Z," + p + "\n")
-		replay, err := source.NewReplay(csv, []price.Pair{pair}, time.Hour, time.Now)
-		o.check(err)
-		replays = append(replays, replay)
-	}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.RequestURI() {
-		case "/v2/exchange-rates?currency=RON":
-			fmt.Fprint(w, `{"data":{"currency":"RON","rates":{"USD":"0.22"}}}`)
-			return
-		case "/kraken/0/public/Ticker?assetVersion=1", "/bitstamp/api/v2/ticker/": // one replay can't serve these
-			http.NotFound(w, r)
-			return
-		}
-		var response *httptest.ResponseRecorder
-		for _, replay := range replays {
-			response = httptest.NewRecorder()
-			if replay.ServeHTTP(response, r); response.Code == http.StatusOK {
-				break
-			}
-		}
-		w.WriteHeader(response.Code)
-		fmt.Fprint(w, response.Body)
-	}))
-	o.t.Cleanup(server.Close)
-	return server.URL
+// startNode runs a node that is its own quorum, and signs the given pairs with feeds.yaml.
+func (o *operator) startNode(pairs string) (stop func()) {
+	o.run("GP_FEEDS=feeds.yaml GP_PAIRS=" + pairs)
+	return o.start("GP_FETCHPRICEINTERVAL=2s GP_SETTLEPERIOD=1s GP_FLUSHINTERVAL=1s gossip-price")
 }
 
 // startDevnet runs a devnet command from the guide with recorded prices, and points later commands at it.
@@ -111,7 +90,7 @@ func (o *operator) priceUSDTOnlyCoin() {
 	checks := o.run(o.page.next("gossip-price doctor"))
 	o.expect(checks, "XYZ-USD is 2.25\n")
 	o.expect(checks, parts)
-	defer o.start("GP_FETCHPRICEINTERVAL=2s GP_SETTLEPERIOD=1s GP_FLUSHINTERVAL=1s gossip-price")()
+	defer o.startNode("XYZ-USD")()
 	o.awaitStored("XYZ-USD", `2.25"`)
 	why := o.run(o.page.next("gossip-price why"))
 	o.expect(why, parts)
@@ -155,31 +134,13 @@ func (o *operator) priceClosingMarket() {
 	o.await("grep 'EUR-USD halted' devnet.log")
 }
 
-const stakingContract = `// SPDX-License-Identifier: MIT
-pragma solidity ^0.8.0;
-contract Staked {
-    uint256 assets;
-    uint256 shares;
-    function report(uint256 newAssets, uint256 newShares) external { (assets, shares) = (newAssets, newShares); }
-    function convertToAssets(uint256 amount) public view returns (uint256) { return amount * assets / shares; }
-    function getExchangeRate() external view returns (uint256) { return convertToAssets(1e18); }
-}`
-
 func (o *operator) priceStakedToken() {
-	const address = "0xae78736Cd615f374D3085123A210448E74Fc6393"
 	port := cluster.FreePort(o.t)
 	defer o.start(fmt.Sprint("anvil --quiet --chain-id 1 --block-time 1 --port ", port))()
-	o.write("Staked.sol", stakingContract)
 	o.await(fmt.Sprintf("ETH_RPC_URL=http://127.0.0.1:%d; cast chain-id", port))
-	o.run(`ETH_FROM=$(cast rpc eth_accounts | cut -d'"' -f2)`)
-	o.run(`solcjs --bin Staked.sol
-		cast rpc anvil_setCode ` + address + ` "$(cast call --create "$(cat Staked_sol_Staked.bin)")"`)
-	report := func(assets int) {
-		o.run(fmt.Sprintf("cast send --unlocked %s 'report(uint256,uint256)' %d 1000", address, assets))
-	}
-	report(1150)
+	o.deployStakedToken()
 
-	file := o.page.next(address)
+	file := o.page.next(stakingAddress)
 	rpc := fmt.Sprintf("http://127.0.0.1:%d/?key=%s", port, feedSecret)
 	doctor := func(old, replacement, pattern string) {
 		o.t.Helper()
@@ -190,16 +151,64 @@ func (o *operator) priceStakedToken() {
 	doctor("getExchangeRate()", "convertToAssets(uint256)\n    args: [1e18]", `\(RETH-ETH 1\.15 \* ETH-USD 3000\)`)
 	doctor("chain_id: 1", "chain_id: 10", `chain 1\b.*chain_id.*\b10\b`)
 	doctor("getExchangeRate()", "missing()", "reverted")
-	doctor(address, "0x"+strings.Repeat("1", 40), "returned nothing")
+	doctor(stakingAddress, "0x"+strings.Repeat("1", 40), "returned nothing")
 
 	o.write("feeds.yaml", strings.Replace(file, "    min: 1\n", "    min: 1\n    max_age: 10s\n", 1))
 	defer o.startDevnet(o.page.next("ETH_RPC=", "https://rpc.example.com", rpc))()
 	o.awaitStored("RETH-USD", `3450"`)
-	report(1700) // a donation attack
-	o.await(`gossip-price why latest | grep '1\.7 .*max.* 1\.3'`)
-	report(1160)
+	o.setStakingRate(1700) // a donation attack
+	o.checkGrowingCap()
+	o.setStakingRate(900)
+	o.await(`gossip-price why latest | grep '0\.9 .*min.* 1\b'`)
+	o.setStakingRate(1160)
 	o.awaitStored("RETH-USD", `3480"`)
 	o.run("cast rpc evm_setIntervalMining 0")
 	o.await(`gossip-price why latest | grep "stale:.*block"`)
 	o.checkNoSecret()
+}
+
+// checkGrowingCap waits until a rate of 1.7 counts as the guide's cap, which is 1.2 plus 9% a year.
+func (o *operator) checkGrowingCap() {
+	o.await(`gossip-price status | grep 'RETH-ETH from rocket-pool.* is 1\.7, above'`)
+	update := o.await(`gossip-price calldata latest --pairs RETH-USD --json | grep -v '"price":"34500'`)
+	round := time.Unix(int64(o.integer(`"round":(\d+)`, update)), 0)
+	years := max(0, round.Sub(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)).Hours()/24/365)
+	const tolerance = 1e-6 // the cap grows by ten times as much in a second
+	got := float64(o.integer(`"price":"(\d+)\d{9}"`, update)) / 1e9
+	if want := 3000 * min(1.7, 1.2*(1+0.09*years)); math.Abs(got-want) > tolerance {
+		o.t.Errorf("RETH-USD is %f in round %s, want %f", got, round.UTC(), want)
+	}
+}
+
+func (o *operator) capStablecoin(exchanges *exchanges) {
+	const both = `USDC-USD is 1\.1, above its cap of 1\.04`
+	exchanges.set(market{"USDC-USD": "1.1"})
+	o.write("feeds.yaml", o.page.next("USDC-USD:"))
+	o.run("GP_APIADDR=" + o.freeAddress())
+	o.find(both, o.run("GP_PAIRS=USDC-USD gossip-price doctor"))
+
+	defer o.startNode("USDC-USD")()
+	o.awaitStored("USDC-USD", `1.04"`)
+	o.find(`1\.1\b.*cap|cap.*1\.1\b`, o.run("gossip-price why latest"))
+	o.await("gossip-price status | grep 'caps.*" + both + "'")
+	o.await("gossip-price healthcheck --ready")
+	exchanges.set(market{"USDC-USD": "0.88"})
+	o.awaitStored("USDC-USD", `0.88"`)
+}
+
+// priceAverage runs the guide's average until it reports its progress, and then one with a window of five rounds.
+func (o *operator) priceAverage(exchanges *exchanges) {
+	const pairs = "ETH-USD,ETH30M-USD"
+	file := o.page.next("average:")
+	o.write("feeds.yaml", file)
+	stop := o.startNode(pairs)
+	o.await("gossip-price status | grep 'averages.*ETH30M-USD is halted.* of the last 30m, and it needs 22m30s'")
+	stop()
+
+	o.write("feeds.yaml", strings.Replace(file, "window: 30m", "window: 10s", 1))
+	defer o.startNode(pairs)()
+	o.awaitStored("ETH30M-USD", `3000"`)
+	exchanges.set(market{"ETH-USD": "3100"})
+	o.awaitStored("ETH30M-USD", `3100"`)
+	o.awaitStored("ETH30M-USD", `30[2-8][05]"`) // it got there in fifths, or in quarters if it missed a round
 }

@@ -161,7 +161,8 @@ func TestPoolsGuideYieldsDocumentedPrices(t *testing.T) {
 	u := newUniswap(s, time.Hour, acme, weth)
 	p := u.open(acme, weth, 3000, 500_000, wide)
 	o.write("eth.csv", "time,close\n2026-01-01T00:00:00Z,3000\n")
-	o.run("GP_PRICEURL=" + o.startExchanges() + " GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0 GP_MINIMUMSIGNERCOUNT=1")
+	o.startExchanges(depeg)
+	o.run("GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0 GP_MINIMUMSIGNERCOUNT=1")
 	o.run(fmt.Sprintf("GP_APIADDR=127.0.0.1:0 POOL=%s CHAIN_RPC=%s/?key=%s", p.address, u.rpc, feedSecret))
 
 	o.run(o.page.next("increaseObservationCardinalityNext", "--interactive", "--unlocked"))

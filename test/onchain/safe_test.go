@@ -4,7 +4,6 @@ package onchain_test
 
 import (
 	"crypto/ecdsa"
-	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -49,6 +48,12 @@ func (s *shell) deploySafe(owners, threshold int) *safe {
 	return m
 }
 
+// acceptOwnership returns the data that the contract guide tells a Safe to send.
+func (s *shell) acceptOwnership() string {
+	s.t.Helper()
+	return s.find("the data `(0x\\w+)`, which is `acceptOwnership", s.read("../../docs/guides/contracts.md"))
+}
+
 func addressOf(key *ecdsa.PrivateKey) common.Address { return crypto.PubkeyToAddress(key.PublicKey) }
 
 // castSend returns the start of a command that sends a transaction at the first owner's expense.
@@ -61,9 +66,7 @@ func (m *safe) deployArtifact(name string) string {
 	s := m.shell
 	s.t.Helper()
 	file := filepath.Join(s.modules, "@safe-global", "safe-smart-account", "build", "artifacts", "contracts", name)
-	var artifact struct{ Bytecode string }
-	s.check(json.Unmarshal([]byte(s.read(file)), &artifact))
-	transaction := strings.TrimSpace(s.run(m.castSend() + "--async --create " + artifact.Bytecode))
+	transaction := strings.TrimSpace(s.run(m.castSend() + "--async --create " + s.bytecode(file)))
 	return strings.TrimSpace(s.run("cast receipt " + transaction + " contractAddress"))
 }
 
@@ -87,5 +90,5 @@ func (m *safe) send(to, data string, approvals int) (output string, succeeded bo
 	}
 	output, succeeded = s.try(fmt.Sprintf("%s%s 'execTransaction(%s,bytes)' %s 0x%x",
 		m.castSend(), m.address, types, call, signatures))
-	return output, succeeded && strings.Contains(output, "1 (success)")
+	return output, succeeded && strings.Contains(output, receiptSucceeded)
 }
