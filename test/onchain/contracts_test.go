@@ -171,7 +171,7 @@ func (o *operator) readFromSolidity() {
 		o.check(os.WriteFile(filepath.Join(o.dir, name), []byte(text), 0o600))
 	}
 	// All recorded prices are between $3,000 and $3,999.
-	if usd := o.run(guide.next("forge inspect")); !regexp.MustCompile(`(?m)^3\d{21} `).MatchString(usd) {
+	if usd := o.runWithSolc(guide.next("forge inspect")); !regexp.MustCompile(`(?m)^3\d{21} `).MatchString(usd) {
 		o.t.Errorf("toUsd(1 ether) printed %s, want $3,000 to $3,999 with 18 decimals", usd)
 	}
 	guide.next("oracle.read(") // TestConsumerAcceptsTypeScriptReports runs these two

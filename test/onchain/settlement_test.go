@@ -25,8 +25,9 @@ func (o *operator) latestRound() int {
 // settle deploys the Solidity guide's Settlement, and settles it on a round that is too old for 'read'.
 func (o *operator) settle(round int) {
 	o.write("Settlement.sol", o.guide("solidity", "contract Settlement"))
-	o.run(fmt.Sprintf(`CODE=$(FOUNDRY_EVM_VERSION=paris forge inspect Settlement.sol:Settlement bytecode --root . --contracts .)
-		TX=$(cast send $LEGACY --private-key $KEY --async --create $CODE 'constructor(address,uint256)' $CONTRACT %d)
+	o.runWithSolc("FOUNDRY_EVM_VERSION=paris forge inspect Settlement.sol:Settlement bytecode --root . --contracts . >code")
+	o.run(fmt.Sprintf(`TX=$(cast send $LEGACY --private-key $KEY --async --create $(cat code) \
+			'constructor(address,uint256)' $CONTRACT %d)
 		SETTLEMENT=$(cast receipt $TX contractAddress)`, round))
 	o.run(fmt.Sprintf(`REPORT=$(gossip-price calldata %d --pairs ETH-USD --json | %s)
 		OTHER=$(gossip-price calldata latest --pairs ETH-USD --json | %[2]s)`, round, printReport))

@@ -38,12 +38,9 @@ func newShell(t *testing.T) *shell {
 		platform := strings.Join([]string{tool, runtime.GOOS, runtime.GOARCH}, "-")
 		path = append(path, filepath.Join(s.modules, "@foundry-rs", platform, "bin"))
 	}
-	solc, err := filepath.Abs("../../scripts/solc.sh")
-	s.check(err)
 	s.variables = []string{
 		"HOME=" + s.dir,
 		"PATH=" + strings.Join(append(path, os.Getenv("PATH")), ":"),
-		"FOUNDRY_SOLC=" + solc,
 		"FOUNDRY_OFFLINE=true",
 	}
 	return s
@@ -104,6 +101,15 @@ func (s *shell) run(script string) string {
 		s.t.Fatalf("%s\nfailed:\n%s", script, output)
 	}
 	return output
+}
+
+// runWithSolc is run for commands that compile with forge, and keeps none of their variables. Other commands don't
+// get FOUNDRY_SOLC, because cast would then start the compiler each time, which takes a second.
+func (s *shell) runWithSolc(script string) string {
+	s.t.Helper()
+	solc, err := filepath.Abs("../../scripts/solc.sh")
+	s.check(err)
+	return s.run("(FOUNDRY_SOLC='" + solc + "'\n" + script + ")")
 }
 
 // await repeats commands until they succeed.
