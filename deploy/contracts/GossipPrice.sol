@@ -34,6 +34,8 @@ contract GossipPrice is IGossipPrice, Ownable2Step, Feeds {
     uint256 private constant MAX_MAX_AGE = 25 hours;
     /// @dev A date further away than this is probably a mistake, such as milliseconds instead of seconds.
     uint256 private constant MAX_NOTICE = 366 days;
+    /// @dev One bit for each ASCII character that a pair's name can have: 26 letters from "A", 10 digits, and "-".
+    uint256 private constant PAIR_CHARACTERS = (2 ** 26 - 1) << 0x41 | (2 ** 10 - 1) << 0x30 | 1 << 0x2d;
 
     /// @inheritdoc IGossipPrice
     string public network;
@@ -116,10 +118,10 @@ contract GossipPrice is IGossipPrice, Ownable2Step, Feeds {
     /// to the feed. `feedOf` returns its address.
     /// @dev A pair has one linked feed. An earlier one, which must have other decimals, keeps working, but
     /// becomes as expensive to read as an unlinked feed.
-    /// @param pair The pair's name, such as "ETH-USD". A misspelled name is accepted, but never gets a price.
+    /// @param pair The pair's name, such as "ETH-USD". See `pause` for mistyped names.
     /// @param decimals The number of decimals in the feed's answers, at most 18.
     function addFeed(string calldata pair, uint8 decimals) external onlyOwner {
-        History.Ring storage ring = _ring(pair);
+        History.Ring storage ring = _typedRing(pair);
         uint256 earlier = ring.head.get(FEED);
         if (earlier != 0 && _feed(earlier).decimals() == decimals) revert FeedExists();
         _emptyFeed(earlier);
@@ -143,10 +145,11 @@ contract GossipPrice is IGossipPrice, Ownable2Step, Feeds {
     /// guardian and the owner can call this function.
     /// @dev `update` keeps storing the pair, so batches still succeed, and `newest` shows whether the price has
     /// recovered.
-    /// @param pair The pair's exact name, such as "ETH-USD". A misspelled name is accepted, but pauses nothing.
+    /// @param pair The pair's exact name, such as "ETH-USD". A name such as "eth/usd" reverts with `BadPair`, but
+    /// the contract can't notice swapped letters, because it doesn't know which pairs the network signs.
     function pause(string calldata pair) external {
         if (msg.sender != guardian) _checkOwner();
-        History.Ring storage ring = _ring(pair);
+        History.Ring storage ring = _typedRing(pair);
         ring.head = ring.head.set(PAUSED, 1);
         _emptyFeed(ring.head.get(FEED));
         emit Paused(bytes32(bytes(pair)));
@@ -367,6 +370,14 @@ contract GossipPrice is IGossipPrice, Ownable2Step, Feeds {
 
     function _ring(string calldata pair) private view returns (History.Ring storage) {
         return _rings[_hash(pair)];
+    }
+
+    /// @dev Like `_ring`, for a name that a person may have typed into a wallet.
+    function _typedRing(string calldata pair) private view returns (History.Ring storage) {
+        for (uint256 i = 0; i < bytes(pair).length; i++) {
+            if ((PAIR_CHARACTERS >> uint8(bytes(pair)[i])) & 1 == 0) revert BadPair(pair);
+        }
+        return _ring(pair);
     }
 
     function _head(History.Ring storage ring) private view returns (Head) {

@@ -121,6 +121,9 @@ interface IGossipPrice {
     error NoPrice(string pair);
     /// @notice The report contains a price of 0, which an honest member never signs.
     error ZeroPrice();
+    /// @notice The pair is malformed. It must be two symbols of 1 to 12 uppercase letters or digits,
+    /// separated by a dash, such as "ETH-USD".
+    error BadPair(string pair);
     /// @notice Only a paused pair can be resumed.
     error NotPaused();
     /// @notice The pair's linked feed has these decimals already.

@@ -13,9 +13,6 @@ contract PriceFeed is BaseFeed {
     /// @dev The maximum length of each symbol in a pair.
     uint256 private constant MAX_SYMBOL = 12;
 
-    /// @notice The pair is malformed. It must be two symbols of 1 to 12 uppercase letters or digits,
-    /// separated by a dash, such as "ETH-USD".
-    error BadPair(string pair);
     /// @notice The address is not a GossipPrice contract.
     error NotAGossipPrice(address given);
 
@@ -38,7 +35,7 @@ contract PriceFeed is BaseFeed {
     }
 
     function _checkedPair(string memory pair) private pure returns (ShortString) {
-        if (!_isPair(bytes(pair))) revert BadPair(pair);
+        if (!_isPair(bytes(pair))) revert IGossipPrice.BadPair(pair);
         return ShortStrings.toShortString(pair);
     }
 

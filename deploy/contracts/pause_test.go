@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/gossip-price/gossip-price/test/forge"
 )
 
 // Accounts other than the owner.
@@ -195,4 +197,16 @@ func TestContractStatusDescribesEachPair(t *testing.T) {
 	expectStatus(entry(3000, round))
 	c.replaceSigners()
 	expectStatus("0 0 0")
+}
+
+// A guardian may type the name into a wallet, and a pause of "eth-usd" would look like a success.
+func TestContractRejectsAMistypedPairInPauseAndAddFeed(t *testing.T) {
+	t.Parallel()
+	c := newChain(t).gossipPrice(forge.Keys(t, 4), 3)
+	for _, pair := range []string{"eth-usd", "ETH/USD", "ETH-USD ", "ETH–USD", "A@-B", "A[-B", "A:-B", "A,B", "A.B"} {
+		c.expect("BadPair", "pause", pair)
+		c.expect("BadPair", "addFeed", pair, uint8(8))
+	}
+	c.expect(done, "pause", "AZ09-AZ09")
+	c.expect(done, "addFeed", "AZ09-AZ09", uint8(8))
 }

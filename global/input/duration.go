@@ -16,7 +16,7 @@ func Duration(text string) (time.Duration, error) {
 	if len(text) > maxValue {
 		return 0, malformedf(wantDuration)
 	}
-	if !hasUnit(text) {
+	if !HasUnit(text) {
 		text += "s"
 	}
 	d, err := time.ParseDuration(durationTerm.ReplaceAllStringFunc(text, toGoUnits))
@@ -26,7 +26,8 @@ func Duration(text string) (time.Duration, error) {
 	return d, nil
 }
 
-func hasUnit(text string) bool { return strings.Trim(Trim(text), digits+"+-.") != "" }
+// HasUnit reports whether a duration is more than a bare number.
+func HasUnit(text string) bool { return strings.Trim(Trim(text), digits+"+-.") != "" }
 
 var durationTerm = regexp.MustCompile(`[\d.]+[^\d.]+`)
 

@@ -25,7 +25,7 @@ func Start(text string, now time.Time) (time.Time, error) {
 		return t, nil
 	}
 	ago, durationErr := Duration(text)
-	if !hasUnit(text) || durationErr != nil {
+	if !HasUnit(text) || durationErr != nil {
 		return time.Time{}, fmt.Errorf("%w; or a duration such as 24h or 7d", err)
 	}
 	return now.Add(-ago).UTC(), nil
@@ -53,7 +53,7 @@ func parseRelative(text string, now, earliest time.Time) (time.Time, error) {
 // parseOffset parses a signed duration relative to now. It requires a unit, because -5 could be a Unix
 // timestamp.
 func parseOffset(text string, now time.Time) (time.Time, error) {
-	if !hasUnit(text) {
+	if !HasUnit(text) {
 		return time.Time{}, malformedf("missing unit: want an offset such as -2h or +30m")
 	}
 	offset, err := Duration(text)

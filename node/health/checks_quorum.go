@@ -80,7 +80,8 @@ func quorumRules() []Rule {
 		Worst:    Warning,
 		evaluate: checkCaps,
 		Meaning:  "A price is above its cap, so this node uses the cap instead. If the price is right, the asset is underpriced.",
-		Remedy:   "Compare the price with one that you trust. If it is right, raise cap or cap_growth in GP_FEEDS on every node.",
+		Remedy: "Compare the price with one that you trust. If it is right, raise cap or cap_growth in GP_FEEDS on every node. " +
+			"If it is many times the cap, check that a rate's cap is on its source, and not on the converted pair.",
 	}, {
 		Name:     "averages",
 		Worst:    Warning,

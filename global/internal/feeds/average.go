@@ -83,6 +83,8 @@ func (p *parser) parseAverageWindow(text string) (time.Duration, error) {
 	switch shortest := minAverageRounds * p.Interval; {
 	case err != nil || window < time.Second || window > maxAverage:
 		return 0, errors.New("want a duration of up to 24h, such as 30m")
+	case !input.HasUnit(text): // elsewhere that means seconds, but a window is more likely meant in minutes
+		return 0, errors.New("add a unit, as in 30m")
 	case window < shortest:
 		return 0, fmt.Errorf("want at least %s, which is two rounds, or lower GP_FETCHPRICEINTERVAL", shortest)
 	}

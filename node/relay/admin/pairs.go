@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/devkeys"
 )
 
@@ -24,7 +24,7 @@ func CheckSigned(pair price.Pair, signed []price.Pair) error {
 	if slices.Contains(signed, pair) {
 		return nil
 	}
-	return fmt.Errorf("the network doesn't sign %s; its GP_PAIRS has %s", pair, health.Named(signed, ", "))
+	return fmt.Errorf("the network doesn't sign %s; its GP_PAIRS has %.300s", pair, strings.Trim(fmt.Sprint(signed), "[]"))
 }
 
 // describePairs lists the pairs with a feed or a pause, and warns of what leaves consumers without a price.

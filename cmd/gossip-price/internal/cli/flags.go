@@ -148,3 +148,21 @@ func OptionalArg(_ *cobra.Command, args []string) error {
 		return fmt.Errorf("unexpected argument %.80q", args[1])
 	}
 }
+
+// RejectRepeats makes a second use of a flag an error. Otherwise the last value would silently replace the first.
+func RejectRepeats(f *pflag.FlagSet, name string) {
+	flag := f.Lookup(name)
+	flag.Value = singleValue{flag.Value, flag}
+}
+
+type singleValue struct {
+	pflag.Value
+	flag *pflag.Flag
+}
+
+func (v singleValue) Set(text string) error {
+	if v.flag.Changed {
+		return errors.New("this flag can be used only once")
+	}
+	return v.Value.Set(text)
+}

@@ -61,6 +61,7 @@ The command shows the contract's newest price, so check that it has recovered.` 
 func withPauseFlags(env *cli.Env, c *cobra.Command) *cobra.Command {
 	flags := pauseFlags{set: c.Flags()}
 	cli.PairFlag(flags.set, &flags.pair, "", "`PAIR` to "+c.Name()+", such as ETH-USD")
+	cli.RejectRepeats(flags.set, "pair")
 	targetFlags(flags.set)
 	flags.set.BoolVar(&flags.json, "json", false, "print the calldata and the pair's state as JSON")
 	c.Args = cli.OptionalArg
@@ -128,8 +129,10 @@ func explainPause(p *admin.Pause) *explanation {
 	}
 	if p.Function == "pause" {
 		text.linef("Consumers get no %s price from then on, until the owner resumes the pair.", p.Pair)
+		text.linef("Pairs that are converted from it, or that average it, need their own pause.")
 	} else {
 		text.linef("The call clears the pair's prices. Consumers get the first price that is observed after it.")
+		text.linef("If the pair is an average, wait until the wrong prices have left its window.")
 	}
 	text.writeWarnings(p.Warnings)
 	return &text
