@@ -7,8 +7,12 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/crypto"
 )
 
 // newOrgWithPairs returns the directory of a network that signs the given pairs.
@@ -91,6 +95,23 @@ func TestContractCheckOffersNoLinkedFeedToAReleasedContract(t *testing.T) {
 	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address)...)
 	args := chain.checkArgs(dir, address, "--feeds-for", "all", "--json")
 	expect(t, exitFailure, `can't link feeds…contract feed…"calls":[]`, "", "", args...)
+}
+
+// A roster change or a revocation can be urgent, so a strict or slow provider must not hold it up for the pairs' sake.
+func TestRosterCommandsDoNotDependOnReadingPairs(t *testing.T) {
+	t.Parallel()
+	selector := func(signature string) string { return hexutil.Encode(crypto.Keccak256([]byte(signature))[:4]) }
+	chain := newTestChain(t)
+	chain.failing = selector("status(string[])")
+	dir := newOrgDir(t)
+	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, chain.deployRelease("0609fee", dir))...)
+	if slices.Contains(chain.calls, selector("newest(string[])")) {
+		t.Error("contract check read the prices of a contract that has no feeds or pauses")
+	}
+	address := chain.deploy(dir)
+	expect(t, 0, "feeds and pauses were not checked…over the limit", "", "", chain.checkArgs(dir, address)...)
+	expect(t, exitFailure, "", "over the limit", "", chain.checkArgs(dir, address, "--feeds-for", "all", "--data")...)
+	expect(t, 0, "0x", "was not checked…over the limit", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
 }
 
 func TestContractFeedDeploysOnlyForASignedPair(t *testing.T) {

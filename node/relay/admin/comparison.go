@@ -55,14 +55,15 @@ func (n Network) Compare(state State, owner signing.Address, trustRoster bool, n
 	if err := c.compare(state, n, owner, now); err != nil {
 		return nil, err
 	}
-	if len(c.Calls) > 0 && !trustRoster && state.HasUnknownSigners(n.Roster, now) {
+	hasOwner := state.Owner != signing.Address{}
+	if len(c.Calls) > 0 && hasOwner && !trustRoster && state.HasUnknownSigners(n.Roster, now) {
 		c.withholdCalls()
 	}
 	c.describePairs(state)
 	if err := c.compareFeeds(state, n.Feeds); err != nil {
 		return nil, err
 	}
-	if len(c.Calls) > 0 && state.Owner == (signing.Address{}) {
+	if len(c.Calls) > 0 && !hasOwner {
 		c.addDifference("the contract has no owner and cannot be reconfigured; deploy a new contract")
 		c.Calls = []Call{}
 	}

@@ -91,7 +91,13 @@ func (n Network) Query(signed []price.Pair) Query {
 
 // compareFeeds adds a difference and a call for each feed that the contract is missing.
 func (c *Comparison) compareFeeds(state State, feeds []Feed) error {
-	if len(feeds) > 0 && !state.CanPause {
+	if len(feeds) == 0 {
+		return nil
+	}
+	if state.PairsErr != nil {
+		return state.PairsErr
+	}
+	if !state.CanPause {
 		c.addDifference("the contract is from an earlier release, and can't link feeds; " +
 			"deploy a new contract, or deploy unlinked feeds with 'contract feed'")
 		return nil

@@ -29,6 +29,9 @@ func CheckSigned(pair price.Pair, signed []price.Pair) error {
 
 // describePairs lists the pairs with a feed or a pause, and warns of what leaves consumers without a price.
 func (c *Comparison) describePairs(state State) {
+	if state.PairsErr != nil {
+		c.Warnings = append(c.Warnings, fmt.Sprintf("the feeds and pauses were not checked: %v", state.PairsErr))
+	}
 	for _, pair := range slices.Sorted(maps.Keys(state.Pairs)) {
 		stored := state.Pairs[pair]
 		if stored.Paused || stored.Feed != (signing.Address{}) {

@@ -27,17 +27,20 @@ type State struct {
 	Network  string
 	Owner    signing.Address
 	Pending  signing.Address // may call acceptOwnership; zero if no transfer is under way
-	Guardian signing.Address // may pause a pair; zero if there is none
 	CanPause bool            // the contract has pauses and linked feeds
 
-	Pairs    map[price.Pair]contracts.Stored // those that ReadState was asked for
-	Decimals map[price.Pair]int              // of the linked feeds that ReadState was asked for
+	// The following fields are set only if the Query has pairs.
+	Guardian signing.Address // may pause a pair; zero if there is none
+	Pairs    map[price.Pair]contracts.Stored
+	Decimals map[price.Pair]int
+	PairsErr error // why they are incomplete; not fatal, because a roster change doesn't depend on them
 }
 
 // Query names the pairs to read, besides a contract's settings.
 type Query struct {
 	Pairs    []price.Pair
 	Decimals []price.Pair // those of Pairs whose linked feed's decimals are needed, at one request each
+	Prices   bool         // read Pairs even from a contract that has only their prices
 }
 
 // ReadState reads a contract's state with the same requests as a relay. rpc is a URL, or a list as in GP_RELAYRPC.
@@ -88,16 +91,15 @@ func readState(ctx context.Context, rpc string, at signing.Address, query Query)
 	if state.Owner, state.Pending, err = deployed.Owners(ctx); err != nil {
 		return State{}, err
 	}
-	if state.Guardian, err = deployed.Guardian(ctx); err != nil {
-		return State{}, err
+	if len(query.Pairs) > 0 && (state.CanPause || query.Prices) {
+		state.PairsErr = contracts.PlainError(state.readPairs(ctx, deployed, query), rpc)
 	}
-	err = state.readPairs(ctx, deployed, query)
-	return state, err
+	return state, nil
 }
 
-func (s *State) readPairs(ctx context.Context, deployed *contracts.Deployed, query Query) error {
-	if len(query.Pairs) == 0 {
-		return nil
+func (s *State) readPairs(ctx context.Context, deployed *contracts.Deployed, query Query) (err error) {
+	if s.Guardian, err = deployed.Guardian(ctx); err != nil {
+		return err
 	}
 	stored, err := deployed.Newest(ctx, nil, query.Pairs)
 	if err != nil {

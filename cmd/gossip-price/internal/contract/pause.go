@@ -91,7 +91,7 @@ func preparePause(ctx context.Context, function string, flags *pauseFlags, dir s
 	}
 	quick, cancel := context.WithTimeout(ctx, urgentTimeout)
 	defer cancel()
-	state, readErr := readTarget(quick, flags.set, admin.Query{Pairs: []price.Pair{flags.pair}})
+	state, readErr := readTarget(quick, flags.set, admin.Query{Pairs: []price.Pair{flags.pair}, Prices: true})
 	if ctx.Err() != nil || isMistake(readErr) {
 		return admin.Pause{}, cmp.Or(ctx.Err(), readErr)
 	}
@@ -101,7 +101,7 @@ func preparePause(ctx context.Context, function string, flags *pauseFlags, dir s
 			return admin.Pause{}, fmt.Errorf("%w: --pair: %w", global.ErrUsage, err)
 		}
 	}
-	if readErr != nil {
+	if readErr = cmp.Or(readErr, state.PairsErr); readErr != nil {
 		return admin.UncheckedPause(function, flags.pair, readErr)
 	}
 	return admin.Network{Name: network.Name}.Pause(function, flags.pair, state)
