@@ -57,7 +57,7 @@ func TestContractCheckAddsTheMissingFeeds(t *testing.T) {
 		{"btc/usd", "BTC-USD:8"},
 		{"SHIB-USD:18, ALL, BTC-ETH:0", "BTC-ETH:0 BTC-USD:8 ETH-USD:8 SHIB-USD:18"},
 	} {
-		chain.send(address, expect(t, exitFailure, "0x", "has no feed", "", feedsFor(step.list, "--data")...))
+		chain.send(address, expect(t, exitFailure, "0x", "has no linked feed", "", feedsFor(step.list, "--data")...))
 		expect(t, 0, "feed 0x…  BTC-USD", "", "", feedsFor(step.list)...)
 		if got := chain.linkedFeeds(dir, address); got != step.want {
 			t.Errorf("--feeds-for %s: feeds = %s, want %s", step.list, got, step.want)

@@ -31,7 +31,7 @@ func TestContractPauseHidesAPairUntilItIsResumed(t *testing.T) {
 	if got, err := chain.query("GossipPrice", address, "latest", "ETH-USD"); err == nil {
 		t.Errorf("latest() during the pause = %v, want a revert", got)
 	}
-	expect(t, 0, "0x", "paused already", "", pause...)
+	expect(t, 0, "0x", "already paused", "", pause...)
 	check := chain.checkArgs(source, address, "--network", "acme", "--interval", "1m")
 	expect(t, 0, "guardian "+repeatedAddress(2)+"\nWARNING: ETH-USD is paused", "", "", check...)
 	expect(t, 0, `"pairs":[{"pair":"ETH-USD","paused":true}]`, "", "", append(check, "--json")...)

@@ -131,7 +131,7 @@ func (c *Comparison) compareFeed(state State, feed Feed) error {
 		c.Calls = append(c.Calls, call)
 		return nil
 	}
-	c.addDifference("%s has no feed", feed.Pair)
+	c.addDifference("%s has no linked feed", feed.Pair)
 	// The roster's calls are more urgent, but one that must wait is no reason to hold up a feed.
 	c.Calls = slices.Insert(c.Calls, len(SendableData(c.Calls)), call)
 	return nil

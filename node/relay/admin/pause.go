@@ -45,7 +45,7 @@ func (n Network) Pause(function string, pair price.Pair, state State) (Pause, er
 	case function == "resume" && !stored.Paused:
 		return p, fmt.Errorf("%s is not paused", pair)
 	case function == "pause" && stored.Paused:
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%s is paused already", pair))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s is already paused", pair))
 	}
 	if function == "pause" && state.Guardian != (signing.Address{}) {
 		p.Senders = append(p.Senders, state.Guardian)

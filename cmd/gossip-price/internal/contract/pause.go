@@ -20,10 +20,10 @@ import (
 
 const pauseHelp = `
 
-The pair must have a price or a pause in the contract, or be in the GP_PAIRS of
-DIR, a directory created by 'org new', or else of the environment. If the
-contract can't be read within 5 seconds, the command still prints the call.
-See docs/guides/contracts.md for the whole procedure.` + legacyHelp
+The pair must be in GP_PAIRS, or already be stored or paused in the contract.
+GP_PAIRS comes from DIR, a directory created by 'org new', or else from the
+environment. If the contract can't be read within 5 seconds, the command still
+prints the call. See docs/guides/contracts.md for the whole procedure.` + legacyHelp
 
 // pauseFlags holds the flags of contract pause and contract resume.
 type pauseFlags struct {
@@ -36,10 +36,10 @@ type pauseFlags struct {
 func pauseCommand(env *cli.Env) *cobra.Command {
 	return withPauseFlags(env, &cobra.Command{
 		Use:   "pause [DIR] --pair PAIR",
-		Short: "Print the call that stops one pair at once",
+		Short: "Print the call that pauses one pair",
 		Long: `Print the calldata for pause, which immediately hides one pair's prices from
 consumers, until the owner resumes it. The guardian or the owner can send it.
-The other pairs and the relays carry on.` + pauseHelp,
+Other pairs aren't affected, and relays keep pushing.` + pauseHelp,
 		Example: `  data=$(gossip-price contract pause acme --pair ETH-USD) &&
     cast send CONTRACT $data --ledger`,
 	})
@@ -52,8 +52,9 @@ func resumeCommand(env *cli.Env) *cobra.Command {
 		Long: `Print the calldata for resume, which only the owner can send. The call clears
 the pair's prices, and consumers get the first one that is observed after it.
 The command shows the contract's newest price, so check that it has recovered.` + pauseHelp,
-		Example: `  data=$(gossip-price contract resume acme --pair ETH-USD) &&
-    cast send CONTRACT $data --ledger`,
+		Example: `  data=$(gossip-price contract resume acme --pair ETH-USD)
+  # If the price that it shows is right
+  cast send CONTRACT ${data:?} --ledger`,
 	})
 }
 
