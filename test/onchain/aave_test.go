@@ -155,6 +155,7 @@ func (l *lender) pause() (wrongUpdate string) {
 	l.expect(l.run(atBlock(getAssetPrice("BTC-USD"), block-1)), "100000000000 ")
 	l.expectNoBTCPrice(block)
 	l.expect(l.run(atBlock(getAssetPrice("ETH-USD"), block)), "240000000000 ")
+	l.expect(l.run("gossip-price contract check acme"), "BTC-USD is paused")
 
 	l.exchanges.set(market{"ETH-USD": "2500", "USDC-USD": "0.9999"})
 	l.awaitPrices(market{"ETH-USD": "2500", "RETH-USD": "2900", "USDC-USD": "0.9999", "DAI-USD": "0.999"})
