@@ -72,6 +72,8 @@ func signalCases() []signalCase {
 		{"contract feed $ADDRESS --pair ETH-USD", requesting, exitFailure},
 		{"contract check acme", requesting, exitFailure},
 		{"contract schedule fifo", reading, exitFailure},
+		{"contract pause acme --pair ETH-USD", requesting, exitFailure},
+		{"contract resume acme --pair ETH-USD", requesting, exitFailure},
 		{"contract revoke fifo --stolen $ADDRESS", reading, exitFailure},
 		{"keygen --out new.key", writing, exitFailure},
 		{"config", writing, exitFailure},
