@@ -122,10 +122,11 @@ func TestContractFeedDeploysOnlyForASignedPair(t *testing.T) {
 		w.Header().Set("Content-Type", "application/json")
 		fmt.Fprint(w, `{"pairs":[{"pair":"BTC-ETH"}]}`)
 	}))
-	args := func(pair string) []string {
-		return []string{"contract", "feed", address, "--pair", pair, "--decimals", "18", "--rpc", chain.url, "--url", node.URL}
+	args := func(pair string, more ...string) []string {
+		return append([]string{"contract", "feed", address, "--pair", pair, "--rpc", chain.url, "--url", node.URL}, more...)
 	}
-	feed := chain.create(expect(t, 0, "0x", "BTC-ETH", "", args("btc/eth")...))
+	expect(t, exitUsage, "", "--decimals is required", "", args("BTC-ETH")...)
+	feed := chain.create(expect(t, 0, "0x", "BTC-ETH", "", args("btc/eth", "--decimals", "18")...))
 	results := map[string]string{"description": "BTC-ETH", "decimals": "18", "gossipPrice": address}
 	for function, want := range results {
 		if got, err := chain.query("PriceFeed", feed, function); err != nil || fmt.Sprint(got[0]) != want {
