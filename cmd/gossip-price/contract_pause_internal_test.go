@@ -2,6 +2,8 @@ package main
 
 import (
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -73,4 +75,14 @@ func TestContractPauseRejectsTheWrongContractButNotAnUnreachableOne(t *testing.T
 	down.Close()
 	chain.url = down.URL
 	expect(t, 0, checked, "was not checked", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
+}
+
+// A pause doesn't involve the roster, so a mistake in that must not delay it.
+func TestContractPauseWorksWithABrokenRoster(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgDir(t)
+	address := chain.deploy(dir)
+	chain.check(os.WriteFile(filepath.Join(dir, "roster.txt"), []byte("0x12 # a typo\n"), 0o600))
+	expect(t, 0, "0x", "from the owner", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
 }

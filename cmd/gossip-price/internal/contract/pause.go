@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -83,10 +82,10 @@ func preparePause(ctx context.Context, function string, flags *pauseFlags, dir s
 	if flags.pair == "" {
 		return admin.Pause{}, fmt.Errorf("%w: --pair is required, for example --pair ETH-USD", global.ErrUsage)
 	}
-	var network org.Network
+	var settings map[string]string // not the roster, because a mistake in that must not delay a pause
 	if dir != "" {
 		var err error
-		if network, err = org.ReadNetwork(dir, time.Now()); err != nil {
+		if settings, err = org.ReadSettings(dir); err != nil {
 			return admin.Pause{}, fmt.Errorf("%w: %w", global.ErrUsage, err)
 		}
 	}
@@ -105,7 +104,7 @@ func preparePause(ctx context.Context, function string, flags *pauseFlags, dir s
 	if readErr = cmp.Or(readErr, state.PairsErr); readErr != nil {
 		return admin.UncheckedPause(function, flags.pair, readErr)
 	}
-	return admin.Network{Name: network.Name}.Pause(function, flags.pair, state)
+	return admin.Network{Name: settings["GP_NETWORK"]}.Pause(function, flags.pair, state)
 }
 
 // isMistake reports whether a failed read shows a wrong flag or address, rather than a missing or unreachable RPC. A
