@@ -4,7 +4,7 @@ import "time"
 
 const (
 	// ComputedDigits is the number of significant digits in a price that a node computes. The limit on GP_PAIRS assumes
-	// that prices are no longer than this.
+	// that no price has more digits.
 	ComputedDigits = 17
 
 	secondsPerYear = 365 * 24 * 60 * 60

@@ -43,7 +43,7 @@ type captures struct {
 	lacksTime         bool // the time is missing, or is neither text nor a number
 }
 
-// missing stands for a JSON field or element that a response doesn't have. Unlike null, it isn't an empty price.
+// missing represents a JSON field or element that a response doesn't have. Unlike null, it isn't an empty price.
 type missing struct{}
 
 // capture follows a pattern through a value, and stores what it finds at the placeholders.

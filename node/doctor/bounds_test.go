@@ -18,7 +18,7 @@ func sourcesCheck(t *testing.T, file string, pairs ...price.Pair) health.Check {
 	return runWithFeeds(t, file, pairs...)["sources"]
 }
 
-// runWithFeeds runs doctor with a feeds file in which API stands for a mock's URL.
+// runWithFeeds runs doctor with a feeds file in which API is a placeholder for a mock's URL.
 func runWithFeeds(t *testing.T, file string, pairs ...price.Pair) map[string]health.Check {
 	t.Helper()
 	api := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -120,7 +120,7 @@ func TestAverageSurvivesARestart(t *testing.T) { //nolint:paralleltest // see si
 	}
 }
 
-// The members that signed the first rounds no longer have a quorum, but their rows still count.
+// The first rounds' signers aren't a quorum of the later roster, but their rows still count.
 func TestAverageSpansARosterChange(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	runWithAverage(t, func(n *simulation.Network, api *priceAPI) {
 		n.Settings.SettlePeriod, n.Settings.FlushInterval = time.Second, time.Second

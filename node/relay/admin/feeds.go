@@ -31,7 +31,7 @@ type Feed struct {
 }
 
 // ParseFeeds parses a list such as "all,SHIB-USD:18". An item that names a pair takes precedence over "all", which
-// stands for the signed pairs. The result is sorted by pair.
+// means every signed pair. The result is sorted by pair.
 func ParseFeeds(list string, signed []price.Pair) ([]Feed, error) {
 	decimals := map[string]*int{}
 	for _, item := range input.List(list) {

@@ -33,14 +33,14 @@ type State struct {
 	Guardian signing.Address // may pause a pair; zero if there is none
 	Pairs    map[price.Pair]contracts.Stored
 	Decimals map[price.Pair]int
-	PairsErr error // why they are incomplete; not fatal, because a roster change doesn't depend on them
+	PairsErr error // set if reading these fields failed; a roster change doesn't depend on them
 }
 
 // Query names the pairs to read, besides a contract's settings.
 type Query struct {
 	Pairs    []price.Pair
 	Decimals []price.Pair // those of Pairs whose linked feed's decimals are needed, at one request each
-	Prices   bool         // read Pairs even from a contract that has only their prices
+	Prices   bool         // read Pairs even if the contract has no feeds or pauses, to get their prices
 }
 
 // ReadState reads a contract's state with the same requests as a relay. rpc is a URL, or a list as in GP_RELAYRPC.
