@@ -226,7 +226,7 @@ services:
     ports: ["127.0.0.1:${NODE4_PORT:-9004}:9000"]
     volumes: ["node4:/data", "cluster:/cluster:ro", "node-password:/passwords/node:ro"]
 
-  replay: # docker-compose --profile offline up -d
+  replay: # docker compose --profile offline up -d
     <<: *app
     profiles: [offline]
     command: [replay-prices, --addr, "0.0.0.0:8080", --also, "${GP_PAIRS:-ETH-USD}"]
@@ -235,7 +235,7 @@ services:
     depends_on:
       bootstrap: {condition: service_started} # only so that the image is built first
 
-  prometheus: # docker-compose --profile monitoring up -d
+  prometheus: # docker compose --profile monitoring up -d
     image: ${PROMETHEUS_IMAGE:-prom/prometheus:v3.13.5@sha256:aafa9d694e6a883c02db516d9f6e5b84e14195f49a2a6456a4cca815edda72b9}
     profiles: [monitoring]
     command:

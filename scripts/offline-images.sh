@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds substitutes for the base images from Debian packages, for machines without access to an image registry.
-# usage: scripts/offline-images.sh >> .env    then run docker-compose as usual, from any terminal
+# usage: scripts/offline-images.sh >> .env    then run docker compose as usual, from any terminal
 #        scripts/offline-images.sh postgres   only the Postgres image
 #
 # It prints the settings that select the substitutes to stdout, and progress to stderr. Packages come from this

@@ -205,7 +205,7 @@ groups:
             online, and a bootstrap outage only prevents new nodes from joining.
           action: >-
             Try `curl http://{{ $labels.instance }}/metrics`. If that fails, read the process's log
-            (`journalctl -u 'gossip-price*'` or `docker-compose logs`) and restart it. If it works, check that
+            (`journalctl -u 'gossip-price*'` or `docker compose logs`) and restart it. If it works, check that
             Prometheus can reach that address.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#nodedown
 

@@ -56,7 +56,7 @@ func connectionWarnings(compose string) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf(`the %d nodes in %s may run out of database connections. Give its db service `+
-		`'command: ["-c", "max_connections=%d"]' or a higher limit, and run 'docker-compose up -d db'`,
+		`'command: ["-c", "max_connections=%d"]' or a higher limit, and run 'docker compose up -d db'`,
 		nodes, composeFile, max(needed, ampleConnections))}
 }
 

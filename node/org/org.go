@@ -176,7 +176,7 @@ func (p templateData) render() (map[string]string, error) {
 // filesOf returns the names of the files rendered from a template, each with its member, if any.
 func (p templateData) filesOf(templateName string) map[string]member {
 	switch templateName {
-	case "compose.env": // docker-compose reads .env automatically
+	case "compose.env": // Compose reads .env automatically
 		return map[string]member{".env": {}}
 	case "gitignore":
 		return map[string]member{".gitignore": {}}

@@ -71,7 +71,7 @@ join_and_start() {
   if uses_systemd "$1"; then
     follow "$1" docs/guides/consortium.md 'sudo systemctl' >/dev/null
   else
-    follow "$1" docs/guides/consortium.md 'docker-compose up -d' >/dev/null
+    follow "$1" docs/guides/consortium.md 'docker compose up -d' >/dev/null
   fi
 }
 
@@ -80,7 +80,7 @@ rows() {
   if uses_systemd "$1"; then
     as "$1" 'gossip-price prices --all --json --network acme --database sqlite:data/prices.db'
   else
-    as "$1" "docker-compose exec -T db psql -U postgres -Atc 'SELECT row_to_json(p) FROM prices p' </dev/null"
+    as "$1" "docker compose exec -T db psql -U postgres -Atc 'SELECT row_to_json(p) FROM prices p' </dev/null"
   fi
 }
 
@@ -121,7 +121,7 @@ END
 replace_alpha() {
   local party first change last starts
   first=$(next_round)
-  starts=$(docker inspect -f '{{.Id}} {{.State.StartedAt}}' "$(as beta 'docker-compose ps -q node')")
+  starts=$(docker inspect -f '{{.Id}} {{.State.StartedAt}}' "$(as beta 'docker compose ps -q node')")
   generate_key epsilon >"$work/post/epsilon.txt"
   EPSILON_MEMBER_LINE=$(cat "$work/post/epsilon.txt") \
     follow beta docs/guides/consortium.md 'gossip-price org change' | tee "$work/post/steps.txt" >&2
@@ -137,15 +137,15 @@ replace_alpha() {
   wait_for 90 "the change has taken effect" has_round beta "$change"
   wait_for 60 "the others have disconnected alpha" is_cut_off alpha
   wait_for 60 "epsilon sees four members" sees_all epsilon
-  as alpha 'docker-compose stop' >/dev/null
-  as gamma 'docker-compose stop node' >/dev/null # the quorum now depends on epsilon
+  as alpha 'docker compose stop' >/dev/null
+  as gamma 'docker compose stop node' >/dev/null # the quorum now depends on epsilon
   last=$(utc "$(next_round) + $((3 * ROUND)) seconds")
   for party in beta delta epsilon; do
     wait_for 60 "$party has stored round $last" has_round "$party" "$last"
     rows "$party" | gossip-price verify --signers "$work/$party/accepted" --complete \
       --from "$first" --to "$last" | tail -n 2 >&2
   done
-  [ "$(docker inspect -f '{{.Id}} {{.State.StartedAt}}' "$(as beta 'docker-compose ps -q node')")" = "$starts" ] ||
+  [ "$(docker inspect -f '{{.Id}} {{.State.StartedAt}}' "$(as beta 'docker compose ps -q node')")" = "$starts" ] ||
     die "the change restarted a node"
 }
 
@@ -157,7 +157,7 @@ check_secrets() {
     if uses_systemd "$party"; then
       in_sandbox systemctl show gossip-price-acme >>"$work/transcript"
     else
-      as "$party" 'docker-compose logs; docker-compose ps -a -q | xargs docker inspect' >/dev/null
+      as "$party" 'docker compose logs; docker compose ps -a -q | xargs docker inspect' >/dev/null
     fi
   done
   for party in "${!INDEX[@]}"; do
@@ -175,8 +175,8 @@ clean_up() {
   [ "$status" = 0 ] || [ -z "$sandbox" ] || in_sandbox systemctl status --no-pager gossip-price-acme >&2 || true
   for party in "${!INDEX[@]}"; do
     [ -e "$work/$party/docker-compose.yaml" ] || continue
-    [ "$status" = 0 ] || as "$party" 'docker-compose logs --no-color --tail=10 node' >&2 || true
-    as "$party" 'docker-compose down -v --timeout 5' >/dev/null || say "docker-compose down failed for $party"
+    [ "$status" = 0 ] || as "$party" 'docker compose logs --no-color --tail=10 node' >&2 || true
+    as "$party" 'docker compose down -v --timeout 5' >/dev/null || say "docker compose down failed for $party"
   done
   [ -z "$replay" ] || kill "$replay"
   halt_systemd

@@ -31,7 +31,7 @@ name() { echo "$1-$$"; } # unique, because it names a Compose project
 unit() { echo "gossip-price-$(kind "$1")@$(name "$1")"; }
 directory() { echo "$work/$(kind "$1")-$(name "$1")"; }
 api() { echo "http://127.0.0.1:${port[$1]}"; }
-compose() { (cd "$(directory "$1")" && docker-compose "${@:2}" </dev/null); }
+compose() { (cd "$(directory "$1")" && docker compose "${@:2}" </dev/null); }
 inspect() { docker inspect -f "$2" "$(docker ps -aqf "label=com.docker.compose.project=$(basename "$(directory "$1")")")"; }
 
 # each runs a function for all services whose name contains TEXT: each TEXT FUNCTION [ARGUMENT...]
@@ -139,7 +139,7 @@ becomes() { wait_for 120 "$1 is $2" is "$1" "$2"; }
 address() {
   case $1 in
     systemd-*) follow "$1" docs/guides/relay.md runuser ;;
-    compose-*) as_operator "$1" "cd $(directory "$1"); $(block_for "$1" docs/guides/relay.md 'docker-compose exec')" ;;
+    compose-*) as_operator "$1" "cd $(directory "$1"); $(block_for "$1" docs/guides/relay.md 'docker compose exec')" ;;
   esac | grep -oE '0x\w{40}\b'
 }
 

@@ -23,18 +23,18 @@ published= # the release's roster
 follow() {
   local function commands
   function=$(block "$REPO/docs/guides/compose.md" 'count_prices()' | sed '$d')
-  commands=$(block "$REPO/$1" "$2" | sed 's/docker-compose build/true/; s/exec db/exec -T db/')
+  commands=$(block "$REPO/$1" "$2" | sed 's/docker compose build/true/; s/exec db/exec -T db/')
   bash -c "$function"$'\n'"$commands" </dev/null
 }
 
-sql() { docker-compose exec -T db psql -U postgres -At -c "$1" </dev/null; }
+sql() { docker compose exec -T db psql -U postgres -At -c "$1" </dev/null; }
 has_rows() { [ "$(sql "SELECT count(*) FROM prices WHERE $1" 2>/dev/null || echo 0)" -ge 2 ]; }
 await_new_rows() { wait_for "$ROWS_WAIT" "$1" has_rows "round_time > '$(sql 'SELECT now()')'"; }
-node1() { docker-compose exec -T node1 gossip-price "$@"; }
-signed() { curl -fsS "http://$(docker-compose port node1 9000)/v1/prices?pending=1&limit=500" | jq -r '.prices[].id'; }
+node1() { docker compose exec -T node1 gossip-price "$@"; }
+signed() { curl -fsS "http://$(docker compose port node1 9000)/v1/prices?pending=1&limit=500" | jq -r '.prices[].id'; }
 has_ids() { [ -z "$(comm -13 <(sql 'SELECT id FROM prices' | sort) <(sort <<<"$1"))" ]; }
 has_pending() { signed | grep -vFf <(sql 'SELECT id FROM prices') >/dev/null; }
-logs_in() { docker-compose exec -T -e "PGPASSWORD=$2" db psql -h db -U "$1" -c 'SELECT 1' </dev/null; }
+logs_in() { docker compose exec -T -e "PGPASSWORD=$2" db psql -h db -U "$1" -c 'SELECT 1' </dev/null; }
 verify_rows() { follow docs/guides/compose.md signers= | tail -n 1 | grep -F ' 0 failed'; }
 
 # start_release compiles the release on the host, where Go's cache has it, and puts it into a copy of the new image.
@@ -46,10 +46,10 @@ start_release() {
   printf '%s\n' "FROM $NEW_IMAGE" 'COPY gossip-price /' 'ENV GODEBUG=netdns=go' >Dockerfile
   docker build -q -t "$GOSSIP_PRICE_IMAGE" .
   cp "$checkout/docker-compose.yaml" .
-  GP_MINIMUMSIGNERCOUNT=2 docker-compose up -d
+  GP_MINIMUMSIGNERCOUNT=2 docker compose up -d
   wait_for "$ROWS_WAIT" "the release has stored rows" has_rows true
   published=$(node1 config </dev/null | sed -n 's/^GP_SIGNERS *//p')
-  GP_SETTLEPERIOD=1h docker-compose up -d # the default quorum, and prices that only the journals have
+  GP_SETTLEPERIOD=1h docker compose up -d # the default quorum, and prices that only the journals have
   wait_for "$ROWS_WAIT" "the release has pending prices" has_pending
 }
 
@@ -58,10 +58,10 @@ check_upgrade() {
   ids=$(signed)
   cp "$REPO/docker-compose.yaml" .
   docker tag "$NEW_IMAGE" "$GOSSIP_PRICE_IMAGE"
-  follow docs/guides/compose.md 'docker-compose build'
+  follow docs/guides/compose.md 'docker compose build'
   await_new_rows "the upgraded cluster stores rows"
   wait_for "$ROWS_WAIT" "all of the release's prices are stored" has_ids "$ids"
-  follow README.md 'docker-compose exec db psql' | grep ETH-USD
+  follow README.md 'docker compose exec db psql' | grep ETH-USD
   verify_rows
 }
 
@@ -80,10 +80,10 @@ check_published_secrets() {
 check_move() {
   local stored
   stored=$(sql 'SELECT id FROM prices')
-  follow docs/guides/compose.md 'docker-compose exec -T db pg_dump'
-  docker-compose down -v
-  follow docs/guides/compose.md 'docker-compose up -d db'
-  follow docs/guides/compose.md 'count_prices prices.dump && docker-compose stop'
+  follow docs/guides/compose.md 'docker compose exec -T db pg_dump'
+  docker compose down -v
+  follow docs/guides/compose.md 'docker compose up -d db'
+  follow docs/guides/compose.md 'count_prices prices.dump && docker compose stop'
   has_ids "$stored" || die "the restore did not load the backup's rows"
   await_new_rows "the new cluster stores rows"
   verify_rows
@@ -94,8 +94,8 @@ clean_up() {
   trap - EXIT
   [ "$status" = 0 ] || tail -n 40 "$work/transcript" >&3
   if [ -e "$work/docker-compose.yaml" ]; then
-    [ "$status" = 0 ] || docker-compose logs --no-color --tail=10 >&3 2>&1 || true
-    docker-compose down -v --remove-orphans --timeout 5 >/dev/null 2>&1 || say "docker-compose down failed" 2>&3
+    [ "$status" = 0 ] || docker compose logs --no-color --tail=10 >&3 2>&1 || true
+    docker compose down -v --remove-orphans --timeout 5 >/dev/null 2>&1 || say "docker compose down failed" 2>&3
     docker rmi "$GOSSIP_PRICE_IMAGE" >/dev/null
   fi
   rm -rf "$work"

@@ -77,7 +77,7 @@ func (v Volumes) openJournals(ctx context.Context, network string) (journals []*
 		}
 		journal, err := store.OpenJournal(ctx, path, network, slog.New(slog.DiscardHandler))
 		if errors.Is(err, global.ErrInUse) {
-			err = fmt.Errorf("%s must stop before the keys change: run 'docker-compose up -d' for all services: %w", service, err)
+			err = fmt.Errorf("%s must stop before the keys change: run 'docker compose up -d' for all services: %w", service, err)
 		}
 		if err != nil {
 			return journals, err

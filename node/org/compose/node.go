@@ -14,7 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
-var errNotSetUp = errors.New("run 'docker-compose up -d' once, without --no-deps")
+var errNotSetUp = errors.New("run 'docker compose up -d' once, without --no-deps")
 
 // RunNode replaces this process with a node, once setup has created the files that the node needs.
 func (v Volumes) RunNode(ctx context.Context, log io.Writer) error {

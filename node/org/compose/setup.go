@@ -84,7 +84,7 @@ func rejectPublished(cfg *config.Config) error {
 }
 
 func publishedError(variable string) error {
-	return fmt.Errorf("%s uses a published key or password: remove it from .env, and run 'docker-compose up -d'", variable)
+	return fmt.Errorf("%s uses a published key or password: remove it from .env, and run 'docker compose up -d'", variable)
 }
 
 // wantedTerm returns the members and the quorum that the settings ask for.

@@ -38,7 +38,7 @@ func NotLoaded() string {
 		return ""
 	}
 	return `warning: this command reads environment variables, not the files in this directory.
-With Compose, use: docker-compose exec node gossip-price COMMAND
+With Compose, use: docker compose exec node gossip-price COMMAND
 With systemd, first run: set -a; . accepted/network.env; . ./node.env
 `
 }

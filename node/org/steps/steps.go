@@ -142,7 +142,7 @@ func (s *changeSteps) writeCopyStep(now time.Time) {
 func (s *changeSteps) writeRestartSteps() {
 	if s.RestartLocal { // only release 64e38eb wrote files that don't follow the roster
 		s.stepf("By the same deadline, restart the nodes in this directory, which use a fixed member list:")
-		s.linef("   run 'docker-compose up -d', or restart each 'sh local.sh'.")
+		s.linef("   run 'docker compose up -d', or restart each 'sh local.sh'.")
 	}
 	if s.RestartMachines {
 		s.stepf("By the same deadline, on machines where GP_SIGNERS is an address list, install the new")
@@ -168,7 +168,7 @@ func (s *changeSteps) writeStartStep(m org.Member) {
 	}
 	s.linef("   Copy network.env, roster.txt and the secret %s (as node.env) to its machine.", m.File)
 	s.linef("   Or start it on this machine:")
-	s.linef("       (cd %s && docker-compose up -d --no-deps %s)     # or: sh %[1]s/local.sh %[2]s",
+	s.linef("       (cd %s && docker compose up -d --no-deps %s)     # or: sh %[1]s/local.sh %[2]s",
 		s.shellDir(), m.Name)
 }
 
@@ -180,7 +180,7 @@ func (s *changeSteps) writeStopStep(m org.Member) {
 	}
 	s.stepf("After %s, stop %s and delete every copy of its key.", global.RFC3339(s.StopAfter), name)
 	if m.File != "" {
-		s.linef("       (cd %s && docker-compose rm --stop --force %s)     # if it runs here",
+		s.linef("       (cd %s && docker compose rm --stop --force %s)     # if it runs here",
 			s.shellDir(), shell.Quote(name))
 		s.linef("   Then delete %s and its service in docker-compose.yaml. Keep its line in roster.txt.", m.File)
 	}

@@ -17,7 +17,7 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 10s
   environment: {GP_APIADDR: "0.0.0.0:9000", GP_ROSTERFILE: /roster/roster.txt}
-  ports: ["127.0.0.1::9000"] # random host port; find it with: docker-compose port node1 9000
+  ports: ["127.0.0.1::9000"] # random host port; find it with: docker compose port node1 9000
   depends_on:
     migrate: {condition: service_completed_successfully}
     bootstrap: {condition: service_started}

@@ -156,7 +156,7 @@ func printOrg(env *cli.Env, o org.Organisation) error {
 	for i, a := range o.Signers {
 		fmt.Fprintf(env.Stdout, "%-9s  %s\n", fmt.Sprintf("node%d", i+1), a)
 	}
-	compose := "docker-compose -f " + devnet.ShellWord(filepath.Join(o.Dir, "docker-compose.yaml"))
+	compose := "docker compose -f " + devnet.ShellWord(filepath.Join(o.Dir, "docker-compose.yaml"))
 	signers := devnet.ShellWord(filepath.Join(o.Dir, "roster.txt"))
 	verify := fmt.Sprintf("%s verify --signers %s --quorum %d", cli.CalledAs(), signers, o.Quorum)
 	_, err := fmt.Fprintf(env.Stdout, `

@@ -88,7 +88,7 @@ func join(ctx context.Context, env *cli.Env, n *consortium.Network, o consortium
 	if err != nil {
 		return err
 	}
-	start := "docker-compose up -d"
+	start := "docker compose up -d"
 	if o.Systemd {
 		start = `sudo systemctl enable --now "$PWD/` + consortium.UnitName(n.Name()) + `"`
 	}
@@ -119,7 +119,7 @@ func update(env *cli.Env, n *consortium.Network, dir string, accepted bool) erro
 			return err
 		}
 		if restart {
-			result = "Installed. To apply it, run 'docker-compose up -d --force-recreate node' or restart the systemd unit."
+			result = "Installed. To apply it, run 'docker compose up -d --force-recreate node' or restart the systemd unit."
 		} else if before.Fingerprint() == n.Fingerprint() {
 			result = "Already installed. If the settings or the feeds file changed since your node started, restart it."
 		}
