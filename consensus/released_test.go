@@ -16,7 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/wire"
 )
 
-// releasedStatus describes Status as of release 0609fee, which has fields 1 to 14.
+// releasedStatus describes Status as of release 4d813ca, which has fields 1 to 14.
 func releasedStatus(t *testing.T) protoreflect.MessageDescriptor {
 	t.Helper()
 	file := protodesc.ToFileDescriptorProto(wire.File_consensus_wire_wire_proto)

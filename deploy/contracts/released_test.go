@@ -6,10 +6,10 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// deployReleased runs a function that deploys a contract, with the bytecode of release 0609fee.
-func (c *chain) deployReleased(deploy func() *contract) *contract {
+// deployReleased runs a function that deploys a contract, with the bytecode of a release.
+func (c *chain) deployReleased(release string, deploy func() *contract) *contract {
 	usual := c.dir
-	c.dir = "../../test/released/testdata/0609fee/contracts"
+	c.dir = "../../test/released/testdata/" + release + "/contracts"
 	defer func() { c.dir = usual }()
 	return deploy()
 }
@@ -17,7 +17,7 @@ func (c *chain) deployReleased(deploy func() *contract) *contract {
 func TestContractServesReleasedFeed(t *testing.T) {
 	t.Parallel()
 	c := newOracle(t)
-	feed := c.deployReleased(func() *contract { return c.priceFeed("ETH-USD", 0) })
+	feed := c.deployReleased("4d813ca", func() *contract { return c.priceFeed("ETH-USD", 0) })
 	first := c.push(3000)
 	feed.expectNoPrice(first)
 	second := c.push(3100)
@@ -33,7 +33,7 @@ func TestContractFeedReadsReleasedContract(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 1)
 	chain := newChain(t)
-	c := &oracle{contract: chain.deployReleased(func() *contract { return chain.gossipPrice(keys, 1) }), keys: keys}
+	c := &oracle{contract: chain.deployReleased("0609fee", func() *contract { return chain.gossipPrice(keys, 1) }), keys: keys}
 	feed := c.priceFeed("ETH-USD", 0)
 	first := c.push(3000)
 	feed.expectNoPrice(first)

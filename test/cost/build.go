@@ -16,7 +16,7 @@ type version struct {
 }
 
 // baseline is the release that -baseline compares the checkout with.
-const baseline = "0609fee"
+const baseline = "4d813ca"
 
 // buildScript builds ./node to the path $1. It builds against commit $2, or against the checkout if $2 is empty.
 // Both get the checkout's main.go, and so the same settings and prices.

@@ -32,7 +32,7 @@ import (
 
 const (
 	// baseline is the release that the checkout is compared with.
-	baseline = "0609fee"
+	baseline = "4d813ca"
 	// The margin for noise is a factor, because times vary by up to half between runs, and a constant for short runs.
 	noiseFactor  = 1.5
 	noiseSeconds = 0.1

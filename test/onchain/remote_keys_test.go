@@ -100,7 +100,7 @@ func (n *remoteNetwork) startNodes(remote []*kmstest.Key) {
 		n.Add(local[1+i]).Set(slices.Concat(key.Env, []string{"GP_PRIVATEKEY=", "GP_REMOTEKEY=" + key.Location})...)
 		roster += n.addressOf(key) + "\n"
 	}
-	const release = "0609fee"
+	const release = "4d813ca"
 	for i := range 2 {
 		node := n.Add(local[3+i])
 		node.Program = filepath.Join(t.TempDir(), release)

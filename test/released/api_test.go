@@ -43,10 +43,7 @@ func TestReleasedAPISchemaRemains(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lost := missing("", parse(t, latest.read(t, "answers/openapi.json")), parse(t, text))
-	// No response had this field. CHANGELOG.md has its upgrade step.
-	lost = slices.DeleteFunc(lost, func(part string) bool { return strings.HasSuffix(part, "/stored_by is gone") })
-	if len(lost) > 0 {
+	if lost := missing("", parse(t, latest.read(t, "answers/openapi.json")), parse(t, text)); len(lost) > 0 {
 		t.Errorf("want the released schema, but these parts are gone or changed:\n%s", strings.Join(lost, "\n"))
 	}
 }

@@ -47,12 +47,12 @@ func recordedEnvironment(t *testing.T, member string) []string {
 		"GP_SIGNERS=accepted/roster.txt", "GP_KEYFILE=node.key")
 }
 
-// memberEnvironment is recordedEnvironment after the upgrade step that gives feeds secrets the prefix FEED_.
+// memberEnvironment is recordedEnvironment with the prefix FEED_ on feeds secrets, which the upgrade to 4d813ca adds.
 func memberEnvironment(t *testing.T, member string) []string {
 	t.Helper()
 	settings := recordedEnvironment(t, member)
 	for _, line := range settings {
-		if !strings.HasPrefix(line, "GP_") {
+		if !strings.HasPrefix(line, "GP_") && !strings.HasPrefix(line, "FEED_") {
 			settings = append(settings, "FEED_"+line)
 		}
 	}

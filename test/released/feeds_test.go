@@ -25,6 +25,12 @@ import (
 // to the exact requests that those files describe. The recorded prices depend on these responses, so only add to them.
 func serveFeeds(t *testing.T) string {
 	t.Helper()
+	return serveFeedsAt(t, time.Now)
+}
+
+// serveFeedsAt is like serveFeeds, but has its own clock.
+func serveFeedsAt(t *testing.T, clock func() time.Time) string {
+	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		request := strings.Join(strings.Fields(
@@ -36,7 +42,7 @@ func serveFeeds(t *testing.T) string {
 		if json.Unmarshal(body, &rpc) == nil && r.URL.Path == "/rpc" {
 			request = strings.ToLower(fmt.Sprint(rpc.Method, " ", rpc.Params))
 		}
-		now := time.Now().Unix()
+		now := clock().Unix()
 		nav := fmt.Sprintf(`{"nav": "104.27", "as_of": %d, "halted": false, "status": "open"}`, now-3600)
 		// 0x07a2d13a is the selector of convertToAssets.
 		call := fmt.Sprintf("eth_call [map[data:0x07a2d13a%064x to:0x%040x] 0x10]", int64(1e18), 0xabc)
@@ -72,6 +78,7 @@ func serveFeeds(t *testing.T) string {
 			"GET /bitstamp/api/v2/ticker/quietusd/": book(500, now-3600),
 		}
 		maps.Copy(responses, poolResponses())
+		maps.Copy(responses, capResponses(now))
 		response, found := responses[request]
 		if !found {
 			t.Logf("the mock has no response for: %s", request)

@@ -39,6 +39,14 @@ func newNetwork(t *testing.T, program string) *cluster.Cluster {
 	return c
 }
 
+// useCaps gives every node the feeds file and the settings of a directory such as the recorded "caps".
+func useCaps(t *testing.T, c *cluster.Cluster, dir string) {
+	t.Helper()
+	mock := serveFeeds(t)
+	c.Settings = slices.Concat(c.Settings, environment(t, dir, "node.env"),
+		[]string{"GP_FEEDS=" + filepath.Join(dir, "feeds.yaml"), "GP_PRICEURL=" + mock, "MOCK_URL=" + mock})
+}
+
 // presetMembers lists the members of the recorded preset consortium.
 var presetMembers = []string{"alpha", "beta", "gamma", "delta"}
 
@@ -59,8 +67,7 @@ func newPresetNetwork(t *testing.T, program, dir string) *cluster.Cluster {
 		return strings.HasPrefix(line, "GP_BOOTSTRAPADDR=")
 	})
 	c.Settings = slices.Concat(c.Settings, shared,
-		[]string{"GP_SIGNERS=" + filepath.Join(accepted, "roster.txt"), "GP_PRICEURL=" + mock},
-		[]string{"MOCK_URL=" + mock, "FEED_MOCK_URL=" + mock}) // for the release, and for the current program
+		[]string{"GP_SIGNERS=" + filepath.Join(accepted, "roster.txt"), "GP_PRICEURL=" + mock, "FEED_MOCK_URL=" + mock})
 	return c
 }
 

@@ -92,7 +92,7 @@ func (r *recorder) shared() {
 		member := filepath.Join(dir, name)
 		r.create(member, "token.txt", "secret\n")
 		mustRun(r.T, r.program, member, nil, append([]string{
-			"org", "join", "../acme", "--set", "FUND_TOKEN_FILE=token.txt", "--set", "MOCK_URL=https://mock.example",
+			"org", "join", "../acme", "--set", "FEED_FUND_TOKEN_FILE=token.txt", "--set", "FEED_MOCK_URL=https://mock.example",
 		}, flags...)...)
 		r.create(dir, name+"-settings.json", r.memberSettings(member))
 		prices, detail := feedPrices(r.T, r.program, member, memberEnvironment(r.T, member))

@@ -152,7 +152,7 @@ pairs:
 
 // feeds records feedsFile. It first checks that the release's feeds files together use every documented key.
 func (r *recorder) feeds() {
-	const used = feedsFile + unitsFile + haltsFile + poolsFile + presetFile
+	const used = feedsFile + unitsFile + haltsFile + poolsFile + capsFile + presetFile
 	for line := range strings.Lines(r.source("docs/reference/feeds.md")) {
 		if cells := strings.Split(line, "|"); strings.HasPrefix(line, "| `") {
 			for key := range strings.SplitSeq(strings.ReplaceAll(cells[1], "`", ""), ",") {

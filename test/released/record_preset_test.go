@@ -59,7 +59,7 @@ func (r *recorder) preset() {
 	}
 	r.create(dir, "new.json", mustRun(r.T, r.program, dir, nil, arguments...))
 	member := filepath.Join(dir, "alpha")
-	mustRun(r.T, r.program, member, nil, "org", "join", "../acme", "--set", "MOCK_URL=https://mock.example")
+	mustRun(r.T, r.program, member, nil, "org", "join", "../acme", "--set", "FEED_MOCK_URL=https://mock.example")
 	r.create(dir, "settings.json", r.memberSettings(member))
 	r.create(dir, "prices.json", string(crashPrices(r.T, r.program, member, memberEnvironment(r.T, member))))
 	r.createJSON(dir, "heartbeat-settings.json", r.heartbeatSettings(newPresetNetwork(r.T, r.program, dir), "acme"))

@@ -37,7 +37,7 @@ func TestSharedFeedsMemberKeepsFingerprintSettingsAndPrices(t *testing.T) {
 
 func TestSharedFeedsMemberIsToldToPrefixItsSecrets(t *testing.T) {
 	t.Parallel()
-	member, _ := latest.restoreConsortium(t, "shared", "alpha")
+	member, _ := release{ninthRelease}.restoreConsortium(t, "shared", "alpha")
 	checkRejected(t, member, recordedEnvironment(t, member), "FEED_FUND_TOKEN", "node.env")
 }
 

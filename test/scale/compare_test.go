@@ -18,7 +18,7 @@ import (
 
 // The targets, which compare the checkout with the release. They leave a margin for noise.
 const (
-	baseline        = "0609fee"
+	baseline        = "4d813ca"
 	largest         = 31
 	large           = 16                     // the smallest size that maxHealthySent applies to
 	maxHealthySent  = 1.2                    // times the baseline's bytes
