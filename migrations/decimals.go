@@ -24,15 +24,10 @@ var priceColumns = []string{"price", "lowest", "highest"}
 
 // checkDecimals validates Options.Decimals.
 func checkDecimals(decimals string) error {
-	switch decimals {
-	case "", signedDecimals:
-		return nil
-	case "18":
-		return fmt.Errorf("%w: --decimals 18 is not supported; omit the flag, or use --decimals signed "+
-			"(see \"Drop `migrate --decimals 18`\" in CHANGELOG.md)", global.ErrUsage)
-	default:
+	if decimals != "" && decimals != signedDecimals {
 		return fmt.Errorf("%w: invalid decimals %q: must be %s", global.ErrUsage, decimals, signedDecimals)
 	}
+	return nil
 }
 
 // keepDecimals preserves price columns of fixedType. Converting them rewrites the whole table, so the owner

@@ -20,9 +20,7 @@ func TestMigrateDecimalsPreservesPrices(t *testing.T) {
 	url := postgrestest.Start(t).Database(t)
 	expect(t, 0, "CREATE TABLE", "", "", "migrate", "--database", url)
 	expect(t, 0, "", "up to date", "", "migrate", "--database", url)
-	expect(t, exitUsage, "", "must be signed", "", "migrate", "--database", url, "--decimals", "2")
-	const removed = "omit the flag, or use --decimals signed (see \"Drop `migrate --decimals 18`\" in CHANGELOG.md)"
-	expect(t, exitUsage, "", removed, "", "migrate", "--database", url, "--decimals", "18")
+	expect(t, exitUsage, "", "must be signed", "", "migrate", "--database", url, "--decimals", "18")
 	rows, signer := signedRows(t, "acme", 3)
 	prices, err := store.Open(t.Context(), url)
 	if err != nil {

@@ -103,7 +103,7 @@ func openSQLiteWhenFree(ctx context.Context, path string) (*sqliteFile, error) {
 }
 
 // maxIndexedAtOpen is the largest file, in bytes, that addCandleIndex changes. Building an index delays the node's
-// start, blocks other writers and sorts in memory, so CHANGELOG.md leaves larger files to the operator.
+// start, blocks other writers and sorts in memory, so the upgrade guide leaves larger files to the operator.
 const maxIndexedAtOpen = 256 << 20
 
 // addCandleIndex adds the twin of prices_candles in schema.hcl. Every release works with or without that index, so it

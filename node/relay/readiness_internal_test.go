@@ -298,7 +298,7 @@ func TestV1ContractFailsReadinessAndNamesTheUpgradeStep(t *testing.T) {
 		w.deploy("../../test/released/testdata/64e38eb/contracts/GossipPrice.json")
 		r := w.start()
 		w.wait(2 * time.Second)
-		r.expectNotReady("at once", `"Replace a v1 contract" in CHANGELOG.md`)
+		r.expectNotReady("at once", `"Replace a contract" in docs/guides/upgrade.md`)
 	})
 }
 
