@@ -37,6 +37,9 @@ type Policy struct {
 
 	// Limits narrows the agreement on some pairs. A node neither proposes nor co-signs a price that violates them.
 	Limits map[price.Pair]price.Limits `json:",omitempty"`
+	// OtherLimits returns the limits that a member has announced, for the pairs on which they differ from Limits. It
+	// may be nil.
+	OtherLimits func(member signing.Address) map[price.Pair]price.Limits `json:"-"`
 
 	// DeviationThreshold is GP_DEVIATIONTHRESHOLD, in parts per million. A new price is due only when it has
 	// moved by more than this, or when the heartbeat interval has elapsed. If it is 0, every price is signed
@@ -60,8 +63,12 @@ func (p *Policy) AgreementLimit() uint64 { return max(p.QuorumTolerance, p.MaxDe
 
 // AgreementLimitOf is like AgreementLimit, but narrowed by the pair's own tolerance (rule 4.5).
 func (p *Policy) AgreementLimitOf(pair price.Pair) uint64 {
-	if own := p.Limits[pair].Tolerance; own > 0 {
-		return min(own, p.AgreementLimit())
+	return p.agreementLimitUnder(p.Limits[pair])
+}
+
+func (p *Policy) agreementLimitUnder(limits price.Limits) uint64 {
+	if limits.Tolerance > 0 {
+		return min(limits.Tolerance, p.AgreementLimit())
 	}
 	return p.AgreementLimit()
 }

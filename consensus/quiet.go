@@ -56,7 +56,7 @@ func (e *Engine) dueAndQuietPairs(t *attempt, observations []*Observation) (due 
 // currentPrice returns the price to judge a pair by: its median if that is supported, and otherwise this node's own
 // price, if any (rule 4.7).
 func (e *Engine) currentPrice(t *attempt, pair price.Pair, seen []price.Price) (current price.Price, supported bool) {
-	if e.policy.supported(t.Round, pair, seen, t.term.Quorum) {
+	if e.policy.supported(t.Round, e.policy.Limits[pair], seen, t.term.Quorum) {
 		return price.LowerMedian(seen), true
 	}
 	if own := t.held[e.self]; own != nil {

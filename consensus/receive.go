@@ -215,7 +215,7 @@ func (p *Policy) checkSupport(r *Report) error {
 		}
 	}
 	for pair, seen := range pricesByPair(r.Observations, r.pairs) {
-		if !p.supported(r.Round, pair, seen, term.Quorum) {
+		if !p.supported(r.Round, p.Limits[pair], seen, term.Quorum) {
 			return ignored("report has a pair without quorum support")
 		}
 	}
@@ -224,12 +224,12 @@ func (p *Policy) checkSupport(r *Report) error {
 
 // supported reports whether the median of a pair's observed prices is within the pair's bounds and cap, and at least
 // quorum of those prices agree with it (rule 4.5).
-func (p *Policy) supported(round Round, pair price.Pair, seen []price.Price, quorum int) bool {
+func (p *Policy) supported(round Round, limits price.Limits, seen []price.Price, quorum int) bool {
 	median := price.LowerMedian(seen)
-	if p.Limits[pair].CheckMedian(median, round.Start()) != nil {
+	if limits.CheckMedian(median, round.Start()) != nil {
 		return false
 	}
-	limit := p.AgreementLimitOf(pair)
+	limit := p.agreementLimitUnder(limits)
 	near := 0
 	for _, s := range seen {
 		// Rule 4.5: the tolerance is relative to the observed price, not to the median.

@@ -85,10 +85,12 @@ func openAttestations(env environment.Env, opened *closer) *finality.Record {
 
 // restoreMemory creates the in-memory state and seeds it with the journal's latest certificates.
 func restoreMemory(ctx context.Context, env environment.Env, s stores, registerer prometheus.Registerer) (memory, error) {
+	others := members.New(env.Policy, env.Address())
+	env.Policy.OtherLimits = others.OtherLimits
 	m := memory{
 		core:          sign.NewCore(env),
 		rosterChanged: make(chan struct{}, 1),
-		members:       members.New(env.Policy, env.Address()),
+		members:       others,
 		history:       history.NewWithClock(env.Policy, env.Address(), env.Now),
 		averages:      average.New(env),
 		fetches:       monitor.NewFetches(env),

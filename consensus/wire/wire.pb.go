@@ -309,8 +309,8 @@ func (x *Heartbeat) GetSignature() []byte {
 	return nil
 }
 
-// Status is a member's self-reported state. It is used for monitoring and to coordinate writes to a shared
-// database, and never affects which prices are signed.
+// Status is a member's self-reported state. It is used for monitoring, to coordinate writes to a shared
+// database, and to choose which pairs share a report. It never affects what a node accepts.
 type Status struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Start         uint64                 `protobuf:"varint,1,opt,name=start,proto3" json:"start,omitempty"` // process start time, Unix milliseconds

@@ -1,6 +1,11 @@
 package price
 
-import "time"
+import (
+	"fmt"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global"
+)
 
 const (
 	// ComputedDigits is the number of significant digits in a price that a node computes. The limit on GP_PAIRS assumes
@@ -12,9 +17,20 @@ const (
 
 // Cap is a limit that replaces any higher price. The zero Cap doesn't apply.
 type Cap struct {
-	Initial Price
-	Growth  uint64 // per 365 days, in parts per million of Initial; at most 100%
-	From    int64  // when the growth begins, in Unix seconds
+	Initial Price  `json:"initial"`
+	Growth  uint64 `json:"growth,omitzero"` // per 365 days, in parts per million of Initial; at most 100%
+	From    int64  `json:"from,omitzero"`   // when the growth begins, in Unix seconds
+}
+
+// IsSet reports whether the cap applies.
+func (c Cap) IsSet() bool { return !c.Initial.IsZero() }
+
+// String describes the cap, as in "1.2 plus 9% a year from 2027-01-01T00:00:00Z".
+func (c Cap) String() string {
+	if c.Growth == 0 {
+		return c.Initial.String()
+	}
+	return fmt.Sprintf("%s plus %s a year from %s", c.Initial, global.Percent(c.Growth, -1), global.RFC3339(time.Unix(c.From, 0)))
 }
 
 // At returns the limit in the round with the given start, or zero if there is none. It uses only integers, so all
@@ -36,4 +52,20 @@ func (p Price) Capped(limit Price) (result, uncapped Price) {
 		return p, Price{}
 	}
 	return limit, p
+}
+
+// CapTrial tells a cap in the wrong unit from a price that has jumped. A cap has proved itself once the price has been at
+// most twice as high, and from then on replaces any price. The zero value is a cap that has seen no price yet.
+type CapTrial struct{ hasPassed bool }
+
+// Check fails if the cap must not replace p, which may be zero.
+func (t *CapTrial) Check(p Price, c Cap, now time.Time) error {
+	if t.hasPassed || p.IsZero() || !c.IsSet() {
+		return nil
+	}
+	limit := c.At(now)
+	if t.hasPassed = p.Times(1, 2).Compare(limit) <= 0; t.hasPassed {
+		return nil
+	}
+	return fmt.Errorf("%s is more than twice its cap of %s, which may be in the wrong unit: move or raise the cap", p, limit)
 }

@@ -90,7 +90,7 @@ func checkMembersHeard(r *Report) result {
 		"If the member is stopped, start it. Otherwise check again in a minute: its next status heartbeat clears this.")
 }
 
-// checkSettingsAgree warns about members with different settings. A shared feeds file gets its own remedy, because
+// checkSettingsAgree warns about members with different settings. A feeds file gets its own remedy, because
 // the config command prints only its path.
 func checkSettingsAgree(r *Report) result {
 	v := checkProblems(Settings)(r)
@@ -108,6 +108,10 @@ func checkSettingsAgree(r *Report) result {
 	if slices.Contains(settings, "GP_SHAREDFEEDS") {
 		return v.withAdvice("The nodes started with different feeds files, so their prices may disagree.",
 			"Have every member accept the latest feeds file and settings with 'org join', and then restart its node.")
+	}
+	if slices.Contains(settings, "GP_FEEDS") {
+		return v.withAdvice("A pair may stop while its price is beyond one member's limit.",
+			"Use the same settings on all nodes, and the same limits in their feeds files.")
 	}
 	return v
 }

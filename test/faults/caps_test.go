@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -135,5 +136,36 @@ func TestMemberWithALowerCapRefusesOnlyThatPair(t *testing.T) { //nolint:paralle
 		}
 		api.Store("DAI", "1.01")
 		wantSigned(n, finishRound(n), "DAI-USD", "1.01")
+	})
+}
+
+// Each of three members has a limit on another stablecoin, and all three coins pass it. The differing min of ETH-USD
+// is never reached.
+func TestDifferingLimitsStopOnlyTheDisputedPairs(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	entries := func(node int) string {
+		return []string{"DAI-USD: {cap: 1.02}", "USDT-USD: {cap: 1.02}", "USDC-USD: {max: 1.02}, ETH-USD: {min: 1}", ""}[node]
+	}
+	coins := []price.Pair{"DAI-USD", "USDC-USD", "USDT-USD"}
+	runWithFeeds(t, slices.Insert(slices.Clone(coins), 1, "ETH-USD"), entries, func(n *simulation.Network, api *priceAPI) {
+		api.Store("ETH", "3000")
+		for _, coin := range coins {
+			api.Store(coin.Base(), "1.025")
+		}
+		n.StartAll()
+		finishRound(n)
+		for range 12 { // each member gets the first turn
+			wantSigned(n, finishRound(n), "ETH-USD", "3000")
+		}
+		wantCheck(n, n.Nodes[3], "settings_agree", health.Warning, "DAI-USD has cap 1.02 (no limits on this node)")
+
+		n.Nodes[3].Stop()
+		for range 12 {
+			round := finishRound(n)
+			wantSigned(n, round, "ETH-USD", "3000")
+			for _, coin := range coins {
+				wantSigned(n, round, coin, "")
+			}
+			wantExplained(n, n.Nodes[2], round, "DAI-USD", "the limits differ: this node has no limits;…has cap 1.02")
+		}
 	})
 }

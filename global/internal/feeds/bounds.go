@@ -7,14 +7,20 @@ import "github.com/gossip-price/gossip-price/global/price"
 func (f *File) HasBounds(pair price.Pair, source string) bool {
 	entry, _ := f.entry(pair)
 	s := f.Source(source)
-	return entry.Bounds != price.Bounds{} || s != nil && (s.Bounds != price.Bounds{} || s.Cap != price.Cap{})
+	return entry.Bounds.IsSet() || s != nil && (s.Bounds.IsSet() || s.Cap.IsSet())
 }
 
 // Limits returns the tolerances, bounds and caps that the pairs' entries set, or nil if there are none.
 func (f *File) Limits() (limits map[price.Pair]price.Limits) {
 	for _, pair := range f.Pairs() {
 		entry := f.entries[pair]
-		if own := (price.Limits{Bounds: entry.Bounds, Cap: entry.Cap, Tolerance: entry.Tolerance}); own != (price.Limits{}) {
+		own := price.Limits{Bounds: entry.Bounds, Cap: entry.Cap, Tolerance: entry.Tolerance}
+		for _, ref := range entry.Sources {
+			if s := f.Source(ref.Name); s != nil && !own.SourceCap.IsSet() {
+				own.SourceCap = s.Cap
+			}
+		}
+		if own != (price.Limits{}) {
 			if limits == nil {
 				limits = map[price.Pair]price.Limits{}
 			}

@@ -3,8 +3,10 @@ package history
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/status/agreement"
 )
 
 // Caps describes the caps that applied in the latest fetch of each pair, as [DescribeCaps] does.
@@ -67,4 +69,18 @@ func capOf(s *price.SourcePrice) *Capped {
 		return &Capped{Cap: s.Conversion.Price, Uncapped: s.Uncapped}
 	}
 	return &Capped{Cap: s.Price, Uncapped: s.Uncapped}
+}
+
+// describeOtherLimits returns a clause that names the voters whose limits on a pair differ from this node's, or "".
+func (h *History) describeOtherLimits(v *agreement.Verdict) string {
+	var others []string
+	for _, vote := range v.Votes() {
+		if limits, differs := h.policy.LimitsOf(vote.Member)[v.Pair]; differs {
+			others = append(others, fmt.Sprintf("%s has %s", h.policy.Members().Names().Label(vote.Member), limits))
+		}
+	}
+	if len(others) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; the limits differ: this node has %s; %s", h.policy.Limits[v.Pair], strings.Join(others, "; "))
 }

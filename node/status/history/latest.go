@@ -231,7 +231,7 @@ func (h *History) describePrice(attempts []*attempt, v *agreement.Verdict, runni
 	if running {
 		state = Open
 	}
-	return Price{Pair: pair, State: state, Reason: h.whyMissing(v), Verdict: v}
+	return Price{Pair: pair, State: state, Reason: h.whyMissing(v) + h.describeOtherLimits(v), Verdict: v}
 }
 
 func (h *History) describeCertified(a *attempt, v *agreement.Verdict) Price {

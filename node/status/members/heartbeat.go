@@ -48,7 +48,7 @@ func (m *Members) Heartbeat(now time.Time, key signing.Key, own *Own) ([]byte, e
 		maps.Copy(status.GetSettings(), termSettings(term))
 	}
 	m.recordOwn(now, term, status) // even if signing fails
-	data, err := consensus.NewHeartbeat(m.domain, key, now, status)
+	data, err := consensus.NewHeartbeat(m.domain, key, now, m.withLimits(status))
 	if err != nil {
 		return nil, fmt.Errorf("sign heartbeat: %w", err)
 	}
@@ -201,13 +201,15 @@ func (m *Members) record(now time.Time, h *heartbeat) {
 		h.forwarded, h.readings, h.connectedSince = last.forwarded, last.readings, last.connectedSince
 		if !last.started().Equal(h.started()) {
 			m.otherRuns[h.Signer] = last
+		} else {
+			h.limits = last.limits
 		}
 	} else if m.full() {
 		evicted := m.longestSilent(now).Signer
 		delete(m.heard, evicted)
 		delete(m.otherRuns, evicted)
 	}
-	h.readings = m.addReading(h.readings, h)
+	h.readings, h.limits = m.addReading(h.readings, h), m.takeLimits(h, h.limits)
 	m.heard[h.Signer] = h
 }
 

@@ -136,6 +136,7 @@ func (s *survey) describe(a signing.Address) Member {
 	for _, name := range m.OtherSettings {
 		m.Differs = append(m.Differs, describeDifference(name, settingsOf(h)[name], settingsOf(s.own)[name]))
 	}
+	s.describeLimits(&m, h)
 	m.AgreementLimit = max(ppmOf(h, toleranceSetting), ppmOf(h, "GP_MAXDEVIATION"))
 
 	m.Store, m.Waiting = printable(status.GetStore()), status.GetWaiting()

@@ -3,8 +3,8 @@
 //
 // heartbeat.go creates and receives heartbeats. The other files derive state from each member's latest heartbeat: whose
 // turn it is to write to the database (store.go), the view of the network (network.go and member.go), clocks (clock.go),
-// roster agreement (rosters.go), keys that are in use twice (duplicates.go), and whether anyone needs forwarded messages
-// (mesh.go). Rule numbers refer to docs/internals/protocol.md.
+// roster agreement (rosters.go), keys that are in use twice (duplicates.go), pairs' limits (limits.go), and whether anyone
+// needs forwarded messages (mesh.go). Rule numbers refer to docs/internals/protocol.md.
 package members
 
 import (
@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/price"
 )
 
 const (
@@ -40,6 +41,8 @@ type Members struct {
 	term      roster.Term                    // as of own, for methods that aren't given a time
 	heard     map[signing.Address]*heartbeat // latest per admitted member; at most maxOpen in an open network
 	otherRuns map[signing.Address]*heartbeat // latest with a different start time than in heard or own
+
+	nextAnnounced int // the index in policy.Pairs of the pair whose limits are announced next
 }
 
 // heartbeat is a member's status heartbeat, plus timestamps from this node's clock.
@@ -50,6 +53,7 @@ type heartbeat struct {
 	firstArrived time.Time                   // when the first heartbeat with the same start time arrived
 	forwarded    [2 * maxForwarded]time.Time // when the member's last heartbeats were forwarded, newest first
 	disconnected bool                        // the connection to the member closed after this heartbeat arrived
+	limits       map[price.Pair]price.Limits // those of this run that differ from this node's; never modified
 
 	// For the member's clock; see clock.go.
 	readings       []reading // oldest first, which is also nearest to zero first
