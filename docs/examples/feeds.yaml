@@ -7,7 +7,7 @@
 #
 # - Each refresh fits one node into the provider's free plan, so give each node its own API key. A devnet runs
 #   four nodes on one key. Check the current quota, and whether the provider's terms allow you to publish its prices.
-# - The bounds are wide, and catch only gross errors such as a wrong unit. Narrow them for your asset.
+# - Each max is high, and catches only gross errors such as a wrong unit. There is no min, which would freeze a falling price.
 
 sources:
   # Coins from CoinGecko. Set COINGECKO_API_KEY to a Demo key. List every coin's ID in the URL, so that one
@@ -47,7 +47,6 @@ sources:
     exponent: $.parsed[0].price.expo
     time: $.parsed[0].price.publish_time
     max_age: 1m
-    min: 10000
     max: 500000
 
   # ETH-USD from Chainlink's feed on Ethereum. Set ETH_RPC to the URL of a mainnet RPC. For another feed, look
@@ -63,7 +62,6 @@ sources:
     time: $[3] # updatedAt
     decimals: 8
     max_age: 65m # the feed updates at least once an hour
-    min: 300
     max: 20000
 
   # CAD-USD from the Bank of Canada, which needs no key. The bank publishes an indicative daily average by 16:30
@@ -77,7 +75,6 @@ sources:
     time: $.observations[0].d
     refresh: 1h
     max_age: 6d # the time is a date, and the bank can close for four days at Christmas
-    min: 0.5
     max: 1.1
 
   # The DAI that one share of Savings Dai, an ERC-4626 vault on Ethereum, redeems for. Set ETH_RPC. For another
@@ -91,7 +88,6 @@ sources:
     args: [1e18]
     pair: SDAI-DAI
     decimals: 18
-    min: 1
     cap: 1.4 # set it just above the rate at cap_from
     cap_growth: 15% # a year; keep it above the vault's yield
     cap_from: 2027-01-01
@@ -108,14 +104,13 @@ sources:
     halt_if: $.is_market_open != true
     refresh: 2m # 720 credits a day; the free plan has 800
     max_age: 5m
-    min: 100 # adjust both bounds for a stock split
     max: 1000
 
 pairs:
-  XMR-USD: {sources: [coingecko], symbols: {coingecko: monero}, min: 50, max: 3000}
-  SOL-USD: {sources: [coingecko], symbols: {coingecko: solana}, min: 10, max: 1000}
-  BNB-USD: {sources: [coinmarketcap], min: 100, max: 5000}
-  USDT-USD: {sources: [coinmarketcap], min: 0.1, max: 1.1} # a min near 1 would hide a depeg
+  XMR-USD: {sources: [coingecko], symbols: {coingecko: monero}, max: 3000}
+  SOL-USD: {sources: [coingecko], symbols: {coingecko: solana}, max: 1000}
+  BNB-USD: {sources: [coinmarketcap], max: 5000}
+  USDT-USD: {sources: [coinmarketcap], max: 1.1}
   BTC-USD: {sources: [pyth]}
   ETH-USD: {sources: [chainlink]}
   CAD-USD: {sources: [bank-of-canada]}

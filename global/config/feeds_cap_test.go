@@ -47,10 +47,10 @@ func TestCapFromTakesCommonSpellings(t *testing.T) {
 	}
 }
 
-func TestCapOfAnUnsignedLegCausesAWarning(t *testing.T) {
+func TestCapOfAnUnsignedLegIsRejected(t *testing.T) {
 	t.Setenv("HOME", home)
-	c, err := loadFeeds(t, "pairs: {BNB-USD: {sources: ['binance:USDT']}, USDT-USD: {cap: 1.04}}")
-	if got := fmt.Sprint(c.Warnings()); err != nil || !message.Mentions(got, "the cap of USDT-USD has no effect") {
-		t.Errorf("got %s (%v), want a warning about the cap", got, err)
+	_, err := loadFeeds(t, "pairs: {BNB-USD: {sources: ['binance:USDT']}, USDT-USD: {cap: 1.04}}")
+	if want := "feeds.yaml:1: pairs.USDT-USD: its cap has no effect"; !message.Mentions(fmt.Sprint(err), want) {
+		t.Errorf("got the error %v, want %s", err, want)
 	}
 }

@@ -307,7 +307,7 @@ func TestSourcesAreValidatedWithoutAFeedsFile(t *testing.T) {
 
 func TestUnusedFeedCausesAWarning(t *testing.T) {
 	t.Setenv("HOME", home)
-	c, err := loadFeeds(t, validFeeds, "GP_PAIRS=ACME-USD,BNB-USD,VETH-USD", "GP_SOURCES=fund-admin,kraken")
+	c, err := loadFeeds(t, validFeeds+"  ETH-USD: {}\n", "GP_PAIRS=ACME-USD,BNB-USD,VETH-USD", "GP_SOURCES=fund-admin,kraken")
 	if got := c.Warnings(); err != nil || len(got) != 1 || !strings.Contains(got[0], "XYZ-USD is unused") {
 		t.Errorf("got the warnings %q (error: %v), want one that XYZ-USD is unused", got, err)
 	}

@@ -1,6 +1,7 @@
 package source_test
 
 import (
+	"fmt"
 	"net/http"
 	"sync/atomic"
 	"testing"
@@ -77,7 +78,7 @@ pairs:
 				books := newBooks("kraken: USDT-USD=1.1; binance: BNB-USDT=600 SOL-USDT=100 XRP-USDT=2")
 				w := newTestMarket(t, withFeeds(t, source.Config{Pairs: signed}, file), func(w http.ResponseWriter, r *http.Request) {
 					if r.URL.Path == "/rate" {
-						respondWith(http.StatusOK, `{"p": 1.5, "other": 9, "bid": 1.2, "ask": 1.4}`)(w, r)
+						respondWith(http.StatusOK, `{"p": 1.5, "other": 2, "bid": 1.2, "ask": 1.4}`)(w, r)
 					} else {
 						books.ServeHTTP(w, r)
 					}
@@ -95,4 +96,42 @@ pairs:
 			})
 		})
 	}
+}
+
+func TestCapFarBelowTheFirstPriceIsNotSigned(t *testing.T) {
+	t.Parallel()
+	const file = `
+sources: {fund: {url: "http://api.test/{base}", price: $.p, %s}}
+pairs: {ACME-USD: {sources: [fund], %s}}`
+	const suspect = "is more than twice its cap of 1.2…wrong unit"
+	for _, c := range []struct {
+		keys          string
+		prices, wants []string
+	}{
+		{"cap: 1.2", []string{"3680", "2.41", "2.4"}, []string{suspect, suspect, "1.2"}},
+		{"cap: 1.2", []string{"1.15", "3680"}, []string{"1.15", "1.2"}},
+		{"cap: 1.2, max: 5000", []string{"3680"}, []string{suspect}},
+	} {
+		for _, text := range []string{fmt.Sprintf(file, c.keys, ""), fmt.Sprintf(file, "", c.keys)} {
+			synctest.Test(t, func(t *testing.T) {
+				var current atomic.Value
+				w := newTestMarket(t, withFeeds(t, source.Config{}, text), func(w http.ResponseWriter, _ *http.Request) {
+					fmt.Fprintf(w, `{"p": %s}`, current.Load())
+				})
+				for i, p := range c.prices {
+					current.Store(p)
+					w.expect(t, "ACME-USD", c.wants[i])
+				}
+			})
+		}
+	}
+}
+
+func TestGrowingCapOfASourceAppliesFromTheStart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var body atomic.Value
+		body.Store(`{"p": 115}`)
+		newFundMarket(t, "cap: 1.2, cap_growth: 9%, cap_from: 2000-01-01", &body).expect(t, "ACME-USD", "1.2")
+	})
 }

@@ -73,7 +73,7 @@ func sentAt(header http.Header, now time.Time) time.Time {
 func (f *fetch) readPrices(s *feeds.Source, r request, root any, date time.Time) []rules.Result {
 	results := make([]rules.Result, len(r.listings))
 	for i, l := range r.listings {
-		result, at := readPrice(s, document{root, &l.ticker}, date, f.Now())
+		result, at := l.readPrice(s, root, date, f.Now())
 		results[i], l.atAnyAge = result, result
 		if isOld(result) {
 			l.readAtAnyAge(s, root, date, f.Now())

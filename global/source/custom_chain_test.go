@@ -259,3 +259,24 @@ func TestOnlyTheEVMsFailureMeansThatATokenHasNoSymbol(t *testing.T) {
 		})
 	}
 }
+
+// The pool keeps its liquidity while ACME falls from 2 to 0.02, so its depth falls from 5,025 USDC to 502.
+func TestDepthInTheBaseTokenDoesNotStopAFallingPrice(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		minDepth string
+		tick     int64
+		want     string
+	}{
+		{"1250 ACME", 6932, "1.00001816"},
+		{"1250 acme", -39122, "0.01000018605"},
+		{"3000 ACME", 6932, "too thin: its depth is 2510 ACME"},
+		{"2500 USDC", -39122, "too thin: its depth is 503 USDC"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			chain := pooltest.New()
+			chain.Tick = c.tick
+			newPoolMarket(t, chain, "min_depth: "+c.minDepth, "{sources: [dex:USDC]}").expect(t, "ACME-USD", c.want)
+		})
+	}
+}

@@ -20,7 +20,8 @@ import (
 
 // readPrice returns a pair's price from a response and the price's time, unless it is halted, stale or out of
 // bounds. The bounds apply after exponent and invert, and before conversion. date applies if the source has no time.
-func readPrice(s *feeds.Source, d document, date, now time.Time) (rules.Result, time.Time) {
+func (l *listing) readPrice(s *feeds.Source, root any, date, now time.Time) (rules.Result, time.Time) {
+	d := document{root, &l.ticker}
 	haltErr := d.checkHalt(s.HaltIf)
 	if errors.Is(haltErr, price.ErrHalted) || errors.Is(haltErr, errAmbiguous) { // a halted source may omit its price
 		return rules.Failed(haltErr), time.Time{}
@@ -30,8 +31,16 @@ func readPrice(s *feeds.Source, d document, date, now time.Time) (rules.Result, 
 	if s.Invert {
 		p = p.Div(one, rules.ConvertedDigits) // halving can add a digit
 	}
-	at, timeErr := d.time(s, date, now)
+	if p != l.lastRead {
+		l.lastRead, l.lastReadTime = p, time.Time{}
+	}
+	at, timeErr := d.time(s, date, l.lastReadTime, now)
+	l.lastReadTime = at
 	if err := cmp.Or(err, haltErr, timeErr, s.Bounds.Check(p)); err != nil {
+		return rules.Failed(err), at
+	}
+	// A cap that grows is a rate's, and must outlast a donation to the vault even if the node restarts.
+	if err := l.capTrial.Check(p, s.Cap, now); err != nil && s.Cap.Growth == 0 {
 		return rules.Failed(err), at
 	}
 	return resultOfBook(bid, ask, p), at
@@ -218,8 +227,8 @@ func parseFlag(text string) (bool, error) {
 	return input.Bool(cmp.Or(map[string]string{"y": "yes", "n": "no"}[strings.ToLower(text)], text))
 }
 
-// time returns the price's time, and fails if that is too long ago.
-func (d document) time(s *feeds.Source, date, now time.Time) (time.Time, error) {
+// time returns the price's time, and fails if that is too long ago. See chooseReading for previous.
+func (d document) time(s *feeds.Source, date, previous, now time.Time) (time.Time, error) {
 	if s.Time == "" {
 		return date, checkAge("the response's Last-Modified time", date, now, s) // its other dates were checked already
 	}
@@ -227,7 +236,7 @@ func (d document) time(s *feeds.Source, date, now time.Time) (time.Time, error) 
 	if err != nil {
 		return time.Time{}, err
 	}
-	at, err := parseTime(text, s.Zone)
+	at, err := parseTime(text, s.Zone, previous, now)
 	if err != nil {
 		return at, fmt.Errorf("%s %w", d.fill(s.Time), err)
 	}

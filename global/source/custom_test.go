@@ -211,7 +211,7 @@ sources:
   rate: {rpc: "http://rpc.test/${KEY}", chain_id: 1, contract: 0x00000000000000000000000000000000000000aa,
          call: convertToAssets(uint256), args: [1e6], decimals: 6, pair: VETH-ETH, max: 1.3}
 pairs:
-  VETH-ETH: {sources: [rate], symbols: {rate: vETH}}
+  VETH-ETH: {sources: [rate]}
   VETH-USD: {sources: [rate:ETH]}`), func(w http.ResponseWriter, r *http.Request) {
 					if r.Host != "rpc.test" {
 						b.ServeHTTP(w, r)

@@ -39,7 +39,7 @@ func (m *Market) FetchAtStartup(
 func (l *listing) readAtAnyAge(s *feeds.Source, root any, date, now time.Time) {
 	lenient := *s
 	lenient.MaxAge = math.MaxInt64
-	l.atAnyAge, l.priceTime = readPrice(&lenient, document{root, &l.ticker}, date, now)
+	l.atAnyAge, l.priceTime = l.readPrice(&lenient, root, date, now)
 }
 
 // isBetweenPublications reports whether a feed has neither a price nor a halt, but gets a price from the old responses

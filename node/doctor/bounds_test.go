@@ -52,11 +52,11 @@ func TestBoundsAreAdvisedForSingleSource(t *testing.T) {
 		"no feeds file": {pair: "ETH-USD"},
 		"no bounds": {
 			file: fund + "pairs: {ACME-USD: {sources: [fund]}}", pair: "ACME-USD",
-			named: "ACME-USD (fund)", added: "pairs.ACME-USD: {min: 52, max: 210}",
+			named: "ACME-USD (fund)", added: "pairs.ACME-USD: {max: 210}",
 		},
 		"no price": {
 			file: fund + "  broken: {<<: *fund, price: $.missing}\npairs: {ACME-USD: {sources: [broken]}}", pair: "ACME-USD",
-			named: "ACME-USD (broken)", added: "pairs.ACME-USD: min and max",
+			named: "ACME-USD (broken)", added: "pairs.ACME-USD: max",
 		},
 		"bounds on the pair": {file: fund + "pairs: {ACME-USD: {sources: [fund], min: 52, max: 210}}", pair: "ACME-USD"},
 		"bounds on the source": {
@@ -70,7 +70,7 @@ func TestBoundsAreAdvisedForSingleSource(t *testing.T) {
 		"converted rate and its leg": {
 			file: rate + "pairs: {RETH-USD: {sources: ['pool:ETH']}}", pair: "RETH-USD",
 			named: "RETH-USD (pool), ETH-USD in conversions from ETH (coinbase)",
-			added: "sources.pool: {min: 0.58, max: 2.3}\n  pairs.ETH-USD: {min: 1500, max: 6000}",
+			added: "sources.pool: {max: 2.3}\n  pairs.ETH-USD: {max: 6000}",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -99,7 +99,7 @@ func TestBoundsAdviceStaysShortForManyPairs(t *testing.T) {
 		file += fmt.Sprintf("  %s: {sources: [all]}\n", pairs[i])
 	}
 	got := sourcesCheck(t, file, pairs...)
-	const want = "{min: 0.0000062, max: 0.000025}\n  and 997 more"
+	const want = "{max: 0.000025}\n  and 997 more"
 	if lines := strings.Count(got.Detail+got.Remedy, "\n"); lines > 4 || !strings.HasSuffix(got.Remedy, want) {
 		t.Errorf("got %+v, want three examples that end with %q", got, want)
 	}
@@ -114,7 +114,7 @@ sources:
 pairs:
   ACME-USD: {sources: [fund]}
   OTC-USD: {sources: [desk, coinbase]}`, "ACME-USD", "OTC-USD")
-	for _, want := range []string{"only source with a price for OTC-USD", "ACME-USD (fund)", "pairs.ACME-USD: {min: 52, max: 210}"} {
+	for _, want := range []string{"only source with a price for OTC-USD", "ACME-USD (fund)", "pairs.ACME-USD: {max: 210}"} {
 		if got.State != warning || !strings.Contains(got.Detail+got.Remedy, want) {
 			t.Errorf("got %+v, want a warning that contains %q", got, want)
 		}

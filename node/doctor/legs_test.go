@@ -27,7 +27,7 @@ pairs:
   ACME-USD: {%s}`
 	const leg = "ACME-USD in conversions from ACME"
 	const (
-		unbounded = "only one source and no min or max: "
+		unbounded = "only one source and no max or cap: "
 		alone     = "a is the only source with a price for "
 	)
 	for _, c := range []struct{ entry, ifSigned, otherwise string }{

@@ -158,7 +158,7 @@ func isSame(a, b price.Quote) bool {
 func (e *examination) adviseBounds(quotes []price.Quote) []health.Check {
 	limits := e.cfg.Feeds.Limits()
 	isUnguarded := func(q price.Quote) bool {
-		hasCap := !limits[q.Pair].Cap.Initial.IsZero() // never for a leg, which has a name of its own
+		hasCap := limits[q.Pair].Cap.IsSet() // never for a leg, which has a name of its own
 		return e.cfg.Feeds != nil && len(q.Sources) == 1 && !hasCap && !e.cfg.Feeds.HasBounds(history.PairOf(q.Pair), q.Sources[0].Source)
 	}
 	var pairs, additions []string
@@ -174,20 +174,20 @@ func (e *examination) adviseBounds(quotes []price.Quote) []health.Check {
 		return nil
 	}
 	names := health.Named(pairs, ", ")
-	return withAdvice(warned("sources", "only one source and no min or max: %s", names),
+	return withAdvice(warned("sources", "only one source and no max or cap: %s", names),
 		"If that source returns a wrong price, this node signs it.",
-		"Nothing would stop a wrong price. A min or max stops the pair, and a cap keeps it at the limit."+history.LegHint(names)+
-			" Add bounds to the feeds file, as narrow as the asset allows:\n  "+health.Named(additions, "\n  "))
+		"Nothing would stop a wrong price. A max stops the pair, and a cap keeps it at the limit."+history.LegHint(names)+
+			" A min would freeze a falling price. Add a limit to the feeds file, as low as the asset allows:\n  "+health.Named(additions, "\n  "))
 }
 
-// exampleBounds returns bounds of about half and twice p, or just the keys if there is no price.
+// exampleBounds returns a max of about twice p, or just the key if there is no price.
 func exampleBounds(p price.Price) string {
 	const digits = 2
 	two, _ := price.Parse("2")
-	if low, high := p.Div(two, digits), p.Mul(two, digits); !low.IsZero() && !high.IsZero() {
-		return fmt.Sprintf("{min: %s, max: %s}", low, high)
+	if high := p.Mul(two, digits); !high.IsZero() {
+		return fmt.Sprintf("{max: %s}", high)
 	}
-	return "min and max"
+	return "max"
 }
 
 // soleSources returns the sources that were alone in pricing a pair that has several sources.

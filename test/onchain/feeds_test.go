@@ -153,13 +153,13 @@ func (o *operator) priceStakedToken() {
 	doctor("getExchangeRate()", "missing()", "reverted")
 	doctor(stakingAddress, "0x"+strings.Repeat("1", 40), "returned nothing")
 
-	o.write("feeds.yaml", strings.Replace(file, "    min: 1\n", "    min: 1\n    max_age: 10s\n", 1))
+	o.write("feeds.yaml", strings.Replace(file, "    cap: ", "    max_age: 10s\n    cap: ", 1))
 	defer o.startDevnet(o.page.next("ETH_RPC=", "https://rpc.example.com", rpc))()
 	o.awaitStored("RETH-USD", `3450"`)
 	o.setStakingRate(1700) // a donation attack
 	o.checkGrowingCap()
-	o.setStakingRate(900)
-	o.await(`gossip-price why latest | grep '0\.9 .*min.* 1\b'`)
+	o.setStakingRate(900) // a slashing
+	o.awaitStored("RETH-USD", `2700"`)
 	o.setStakingRate(1160)
 	o.awaitStored("RETH-USD", `3480"`)
 	o.run("cast rpc evm_setIntervalMining 0")

@@ -6,15 +6,14 @@ import (
 	"testing"
 
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
-	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // The mistakes that Parse reports are tested through package config, as users see them.
 
+// settings returns those of a node that signs every pair in its file.
 func settings(minimum int) feeds.Settings {
 	return feeds.Settings{
 		Exchanges: map[string][]string{"kraken": nil, "bitstamp": nil, "gemini": nil, "binance": {"USDT"}},
-		Pairs:     []price.Pair{"ETH-USD"},
 		Defaults:  feeds.Defaults([]string{"binance:USDT", "kraken", "bitstamp", "gemini"}, "first", minimum),
 		Secret:    func(string) (string, error) { return "hunter2", nil },
 	}

@@ -30,6 +30,7 @@ type Settings struct {
 	MaxDeviation uint64              // GP_MAXDEVIATION
 	HasThreshold bool                // whether GP_DEVIATIONTHRESHOLD is set
 	Interval     time.Duration       // GP_FETCHPRICEINTERVAL
+	IsShared     bool                // GP_SHAREDFEEDS
 	// Secret returns the current value of a ${NAME}. Its errors must not contain the value. Source.Request calls it
 	// too. If it is nil, the file is only validated, and its sources can't be queried.
 	Secret func(name string) (string, error)
@@ -43,8 +44,9 @@ type parser struct {
 	Settings
 	file    *File
 	secrets *secrets
-	// Where each source is defined, where each pair lists its sources, and where it overrides their symbols.
+	// Where each source and pair is defined, where a pair lists its sources, and where it overrides their symbols.
 	sourceAt map[string]value
+	entryAt  map[price.Pair]value
 	listAt   map[price.Pair]value
 	symbolAt map[entrySource]value
 	// listsSources holds the pairs whose entry replaces GP_SOURCES.
@@ -59,6 +61,7 @@ func Parse(text string, s Settings) (*File, []Problem) {
 		file:     &File{sources: map[string]*Source{}, maxAges: map[string]time.Duration{}, entries: map[price.Pair]Feed{}},
 		secrets:  &secrets{lookUp: s.Secret},
 		sourceAt: map[string]value{},
+		entryAt:  map[price.Pair]value{},
 		listAt:   map[price.Pair]value{},
 		symbolAt: map[entrySource]value{},
 
@@ -78,7 +81,9 @@ func Parse(text string, s Settings) (*File, []Problem) {
 	p.checkAverages()
 	p.checkUse()
 	p.checkReversed()
-	p.checkUnusedPools()
+	if len(p.problems) == 0 { // an invalid entry would look like a missing one
+		p.checkEffects()
+	}
 	if len(p.problems) > 0 {
 		slices.SortStableFunc(p.problems, func(a, b Problem) int { return a.Line - b.Line })
 		return nil, p.problems
@@ -131,7 +136,7 @@ func (p *parser) addEntry(v value) {
 	if err == nil {
 		p.file.entries[pair] = feed
 		p.file.pairs = append(p.file.pairs, pair)
-		p.listAt[pair] = cmp.Or(keys["sources"], v)
+		p.entryAt[pair], p.listAt[pair] = v, cmp.Or(keys["sources"], v)
 	}
 }
 

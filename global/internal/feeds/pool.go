@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -27,15 +26,18 @@ func (p *parser) parsePool(v value, keys map[string]value, pair price.Pair) *poo
 	p.require(v, keys, "pair", "ACME-ETH")
 	p.require(v, keys, "tokens", `{ACME: "0x...", ETH: "0x..."}`)
 	if !keys["min_depth"].isSet() {
-		p.failf(v, "missing key min_depth: add 'min_depth: 1', then run doctor to see the pool's depth, and choose a value")
+		p.failf(v, "missing key min_depth: add 'min_depth: 1 %s', then run doctor to see the pool's depth, and choose a value", pair.Base())
 	}
 	d := &p.document
 	parsed := &pool.Pool{
-		Address:  scalar(d, keys["pool"], parsePoolAddress),
-		Pair:     pair,
-		Window:   cmp.Or(scalar(d, keys["window"], parseWindow), defaultWindow),
-		MinDepth: scalar(d, keys["min_depth"], input.Price),
+		Address: scalar(d, keys["pool"], parsePoolAddress),
+		Pair:    pair,
+		Window:  cmp.Or(scalar(d, keys["window"], parseWindow), defaultWindow),
 	}
+	parsed.MinDepth = scalar(d, keys["min_depth"], func(text string) (price.Price, error) {
+		text, parsed.IsDepthInBase = strings.CutSuffix(strings.ToUpper(text), " "+pair.Base())
+		return input.Price(strings.TrimSuffix(text, " "+pair.Quote()))
+	})
 	if pair != "" && keys["tokens"].isSet() {
 		parsed.Base, parsed.Quote = p.parseTokens(keys["tokens"], pair)
 	}
@@ -74,31 +76,4 @@ func parseWindow(text string) (time.Duration, error) {
 		return 0, errors.New("want a duration from 5m to 24h, such as 30m")
 	}
 	return window.Truncate(time.Second), nil
-}
-
-// checkUnusedPools catches a missing entry under pairs. That is an error if GP_SOURCES would price the pool's token
-// instead, because the exchanges may list another coin with its symbol.
-func (p *parser) checkUnusedPools() {
-	pairs := slices.Concat(p.Pairs, p.file.Pairs())
-	used := map[string]bool{}
-	for _, feed := range p.file.Needed(pairs, p.Defaults) {
-		for _, ref := range feed.Sources {
-			used[ref.Name] = true
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(p.file.sources)) {
-		s := p.file.sources[name]
-		if s.Pool == nil || used[name] {
-			continue
-		}
-		usesDefaults := func(feed Feed) bool { return feed.Pair.Base() == s.Pair.Base() && !p.listsSources[feed.Pair] }
-		inUse := p.feedsInUse()
-		if i := slices.IndexFunc(inUse, usesDefaults); i >= 0 {
-			p.failf(p.sourceAt[name], "no pair uses this pool, so %s would be priced by GP_SOURCES, maybe as another coin: "+
-				"under pairs, add '%[1]s: {sources: [%s:%s]}', or remove the pool", inUse[i].Pair, name, s.Pair.Quote())
-			continue
-		}
-		p.warnf(p.sourceAt[name], "no pair uses this pool: under pairs, add a line such as '%s-USD: {sources: [%s:%s]}'",
-			s.Pair.Base(), name, s.Pair.Quote())
-	}
 }

@@ -66,27 +66,10 @@ func TestPoolMistakesNameTheFix(t *testing.T) {
 func TestUnusedPoolGetsAWarning(t *testing.T) {
 	t.Parallel()
 	sources, _, _ := strings.Cut(poolFile, "pairs:")
-	for text, want := range map[string]string{poolFile: "[]", sources: "ACME-USD: {sources: [dex:ETH]}"} {
+	for text, want := range map[string]string{poolFile: "[]", sources: "no pair uses this source"} {
 		file, problems := feeds.Parse(text, settings(0))
 		if got := fmt.Sprint(file.Warnings()); problems != nil || !strings.Contains(got, want) {
 			t.Errorf("got the problems %v and the warnings %s, want the warnings %s", problems, got, want)
-		}
-	}
-}
-
-func TestUnusedPoolIsRejectedIfExchangesWouldPriceItsToken(t *testing.T) {
-	t.Parallel()
-	sources, _, _ := strings.Cut(poolFile, "pairs:")
-	s := settings(0)
-	s.Pairs = append(s.Pairs, "ACME-EUR")
-	for entries, isRejected := range map[string]bool{
-		"":                                       true,
-		"pairs: {ACME-EUR: {min: 1}}":            true,
-		"pairs: {ACME-EUR: {sources: [kraken]}}": false,
-	} {
-		_, problems := feeds.Parse(sources+entries, s)
-		if message.Mentions(fmt.Sprint(problems), "ACME-EUR: {sources: [dex:ETH]}…remove the pool") != isRejected {
-			t.Errorf("%q: got the problems %v, want the pool rejected: %t", entries, problems, isRejected)
 		}
 	}
 }

@@ -104,6 +104,7 @@ func (p *parser) addSource(v value) {
 	case contractSource:
 		s.ChainID, s.Contract = p.parseChain(v, keys), p.parseContract(v, keys)
 		s.Reading = p.parseReading(v, keys, parseWordPath)
+		p.checkDated(keys["call"], s.Reading)
 	case poolSource:
 		s.ChainID, s.Pool = p.parseChain(v, keys), p.parsePool(v, keys, s.Pair)
 	}

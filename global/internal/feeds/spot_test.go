@@ -19,9 +19,9 @@ func TestSpotCallsAreRejectedByName(t *testing.T) {
 		"get_dy(int128, int128, uint256)":  true,
 		"quoteExactInput(bytes,uint256)":   true,
 		"quoteExactInputSingle((address,address,uint256,uint24,uint160))": true,
-		"price_oracle()":    false,
-		"getRate()":         false,
-		"latestRoundData()": false,
+		"price_oracle()":  false,
+		"getRate()":       false,
+		"stEthPerToken()": false,
 	} {
 		text := fmt.Sprintf("sources: {dex: {rpc: 'http://rpc.test', chain_id: 1, contract: %q, decimals: 18, pair: ACME-ETH, call: %q}}",
 			poolAddress, call)

@@ -27,6 +27,9 @@ func (p *parser) parseSymbols(v value, pair price.Pair, refs []Ref) {
 			p.failf(m, "not one of this pair's sources: want the name of one, without a currency")
 			continue
 		}
+		if s := p.file.Source(refs[i].Name); s != nil && (s.kind != apiSource || s.ignoresBase && s.ignoresQuote) {
+			p.failf(m, "it has no effect, because this source has no placeholder such as {BASE}: add one, or remove this key")
+		}
 		p.symbolAt[entrySource{pair, refs[i].Name}] = m
 		check := checkCustomSymbol
 		if p.isExchange(refs[i].Name) {

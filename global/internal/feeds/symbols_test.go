@@ -10,7 +10,13 @@ import (
 	"github.com/gossip-price/gossip-price/test/message"
 )
 
-const symbolAPI = "sources: {api: {url: 'http://api.test/{BASE}/{QUOTE}', price: $.p, invert: true}}\n"
+// withAPI returns a file with a pairs section on line 2. It defines the source api if that section uses it.
+func withAPI(pairs string) string {
+	if !strings.Contains(pairs, "api") {
+		return "\n" + pairs
+	}
+	return "sources: {api: {url: 'http://api.test/{BASE}/{QUOTE}', price: $.p, invert: true}}\n" + pairs
+}
 
 func TestOnlyCustomSourcesTakeProviderSpellings(t *testing.T) {
 	t.Parallel()
@@ -25,7 +31,7 @@ func TestOnlyCustomSourcesTakeProviderSpellings(t *testing.T) {
 	} {
 		for _, name := range []string{"kraken", "api"} {
 			text := fmt.Sprintf("pairs: {ETH-USD: {sources: [%s], symbols: {%[1]s: %q}}}", name, symbol)
-			file, problems := feeds.Parse(symbolAPI+text, settings(0))
+			file, problems := feeds.Parse(withAPI(text), settings(0))
 			if !strings.Contains(acceptedBy, name) {
 				if !message.Mentions(fmt.Sprint(problems), "symbols."+name+" want the source's symbol") {
 					t.Errorf("%s: got the problems %v, want the symbol rejected", text, problems)
@@ -47,7 +53,7 @@ func parseReversed(pair price.Pair, entries string) (problems, warnings []feeds.
 	s := settings(3)
 	s.Pairs = []price.Pair{pair}
 	s.Spellings = map[string]map[string]string{"kraken": {"BTC": "XBT"}}
-	file, problems := feeds.Parse(symbolAPI+"pairs: {"+entries+"}", s)
+	file, problems := feeds.Parse(withAPI("pairs: {"+entries+"}"), s)
 	return problems, file.Warnings()
 }
 
@@ -91,9 +97,7 @@ func TestOutvotedReversedSourceGetsAWarning(t *testing.T) {
 
 func TestReversedSymbolsAreRejectedIfTheFileChoosesThePairs(t *testing.T) {
 	t.Parallel()
-	s := settings(0)
-	s.Pairs = nil
-	if _, problems := feeds.Parse("pairs: {USD-ETH: {sources: [kraken], symbols: {kraken: ETH/USD}}}", s); len(problems) != 1 {
+	if _, problems := feeds.Parse("pairs: {USD-ETH: {sources: [kraken], symbols: {kraken: ETH/USD}}}", settings(0)); len(problems) != 1 {
 		t.Errorf("got the problems %v, want one", problems)
 	}
 }
@@ -105,7 +109,7 @@ func TestHarmlessSymbolsAreNotTakenForReversed(t *testing.T) {
 		"BTC-USD: {sources: [kraken], symbols: {kraken: XBT/USD}}",
 		"BTC-USD: {sources: [kraken], symbols: {kraken: USD}}",
 		"BTC-USD: {sources: [gemini], symbols: {gemini: WBTC/USDT}}",
-		"USD-ETH: {sources: [kraken], symbols: {kraken: ETH/USD}}", // unused
+		"USD-ETH: {sources: [kraken], symbols: {kraken: ETH/USD}}, BTC-USD: {sources: [kraken]}", // the first is unused
 	} {
 		if problems, warnings := parseReversed("BTC-USD", entries); problems != nil || warnings != nil {
 			t.Errorf("%s: got the problems %v and the warnings %v, want none", entries, problems, warnings)

@@ -3,6 +3,7 @@ package pool
 import (
 	"cmp"
 	"fmt"
+	"math/big"
 	"strings"
 	"time"
 
@@ -110,15 +111,19 @@ func (t tokens) symbols() string {
 const depthDigits = 3
 
 func (p *Pool) describeDepth(s *state) string {
+	unit := p.Pair.Quote()
+	if p.IsDepthInBase {
+		unit = p.Pair.Base()
+	}
 	return fmt.Sprintf("its depth is %s %s now and %s over %s (min_depth is %s)",
-		formatDepth(s.present), p.Pair.Quote(), formatDepth(s.mean), p.window(), p.MinDepth)
+		formatDepth(p.depth(s.present)), unit, formatDepth(p.depth(s.mean)), p.window(), p.MinDepth)
 }
 
-func formatDepth(a *average) string {
-	if a.depth.Cmp(minPrice) < 0 {
+func formatDepth(depth *big.Float) string {
+	if depth.Cmp(minPrice) < 0 {
 		return "0"
 	}
-	return formatDigits(a.depth, depthDigits)
+	return formatDigits(depth, depthDigits)
 }
 
 // Warning is a risk in a pool that gives a price.
@@ -145,11 +150,11 @@ func (p *Pool) Review() (summary string, warnings []Warning) {
 			p.howToKeepMore(),
 		})
 	}
-	if product(toFloat(p.MinDepth), parseFloat("100")).Cmp(s.mean.depth) < 0 {
+	if product(toFloat(p.MinDepth), parseFloat("100")).Cmp(p.depth(s.mean)) < 0 {
 		warnings = append(warnings, Warning{
 			"would still give a price after losing 99% of its depth",
 			fmt.Sprintf("Raise min_depth to about half of the pool's depth, such as %s.",
-				formatDigits(product(s.mean.depth, parseFloat("0.5")), 2)),
+				formatDigits(product(p.depth(s.mean), parseFloat("0.5")), 2)),
 		})
 	}
 	summary = fmt.Sprintf("trades %s, and %s", s.symbols(), p.describeDepth(s))

@@ -13,6 +13,7 @@ package pool
 
 import (
 	"cmp"
+	"math/big"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,9 @@ type Pool struct {
 	Window      time.Duration  // whole seconds
 	// MinDepth is how much of the quote token sellers must get before the price falls by 2%.
 	MinDepth price.Price
+	// IsDepthInBase measures that amount in the base token instead. A falling price then raises the depth, so it can't
+	// stop the source.
+	IsDepthInBase bool
 
 	known     sync.Map // the result of each view in tokens.go
 	latest    atomic.Pointer[state]
@@ -113,4 +117,12 @@ func (p *Pool) judge(s *state) *RefusalError {
 	return nil
 }
 
-func (p *Pool) isDeep(a *average) bool { return a.depth.Cmp(toFloat(p.MinDepth)) >= 0 }
+func (p *Pool) isDeep(a *average) bool { return p.depth(a).Cmp(toFloat(p.MinDepth)) >= 0 }
+
+// depth returns an average's depth in the unit of MinDepth.
+func (p *Pool) depth(a *average) *big.Float {
+	if p.IsDepthInBase && !a.price.IsZero() {
+		return newFloat().Quo(a.depth, toFloat(a.price))
+	}
+	return a.depth
+}
