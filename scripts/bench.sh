@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a benchmark and prints the results as Markdown tables. Linux only. See docs/internals/benchmarks.md.
-# It exits with 1 if a result misses its target. "The release" is 0609fee, and the checkout must be no worse than it.
+# It exits with 1 if a result misses its target. "The release" is 4d813ca, and the checkout must be no worse than it.
 # usage: scripts/bench.sh cost [FLAG...]
 #          CPU, traffic and latency per signed price, and throughput under overload. -h lists the flags.
 #        scripts/bench.sh members [-members 4,16,31] [-seeds 3] [-only SCENARIO]
