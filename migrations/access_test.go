@@ -153,6 +153,7 @@ func TestHiddenRowsAreReported(t *testing.T) {
 		}
 	}
 	do(t, owner, "ALTER TABLE prices ENABLE ROW LEVEL SECURITY; ALTER TABLE price_store ENABLE ROW LEVEL SECURITY")
+	do(t, owner, "ALTER TABLE price_kinds ENABLE ROW LEVEL SECURITY")
 	expectHidden(true)
 	do(t, owner, "CREATE POLICY tenant ON prices FOR SELECT USING (network = 'other')")
 	expectHidden(true)
@@ -168,6 +169,9 @@ func TestHiddenRowsAreReported(t *testing.T) {
 	storeRound(t, owner, node, time.Now().Truncate(time.Second))
 	if _, err := prices.Check(t.Context()); err != nil {
 		t.Errorf("Check = %v, want nil", err)
+	}
+	if kind, err := prices.Mark(t.Context(), "acme", store.Live); kind != store.Live || err != nil {
+		t.Errorf("Mark = %q, %v, want live", kind, err)
 	}
 	do(t, owner, "DELETE FROM prices") // an empty table is not an error
 	expectHidden(false)

@@ -31,6 +31,9 @@ const nodeGrants = `WITH nodes AS (
 	UNION ALL
 	SELECT oid, rolname, 'price_store', 'SELECT' FROM nodes
 	WHERE NOT has_table_privilege(oid, 'price_store', 'SELECT')
+	UNION ALL
+	SELECT oid, rolname, 'price_kinds', 'SELECT, INSERT' FROM nodes
+	WHERE NOT has_table_privilege(oid, to_regclass('price_kinds'), 'INSERT')
 )
 (SELECT format('GRANT %s ON TABLE %I.%I TO %I', rights, current_schema(), relation, rolname)
 FROM lacking ORDER BY rolname, relation, rights)
@@ -43,8 +46,9 @@ UNION ALL
 (SELECT format('CREATE POLICY %I ON %I.%I FOR %s TO %I %s (true)',
 	lower(command) || '_' || rolname, current_schema(), relation, command, rolname, clause)
 FROM nodes, (VALUES
-	('prices', 'SELECT', 'r', 'USING'), ('prices', 'INSERT', 'a', 'WITH CHECK'), ('price_store', 'SELECT', 'r', 'USING')
-) needed (relation, command, code, clause) JOIN pg_class ON pg_class.oid = relation::regclass
+	('prices', 'SELECT', 'r', 'USING'), ('prices', 'INSERT', 'a', 'WITH CHECK'), ('price_store', 'SELECT', 'r', 'USING'),
+	('price_kinds', 'SELECT', 'r', 'USING'), ('price_kinds', 'INSERT', 'a', 'WITH CHECK')
+) needed (relation, command, code, clause) JOIN pg_class ON pg_class.oid = to_regclass(relation)
 WHERE relrowsecurity AND NOT EXISTS (SELECT FROM pg_policy WHERE polrelid = pg_class.oid
 	AND 'true' <> ANY (ARRAY[pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid)])
 ) AND NOT EXISTS (SELECT FROM pg_policy, unnest(polroles) target
@@ -58,16 +62,20 @@ func (m *migration) grantToNodes(ctx context.Context) {
 	m.run(ctx, statements...)
 }
 
-// defaultWrites generates the statements that leave other roles at most SELECT on the two tables.
+// missingTables lists the nodes' tables that don't exist yet.
+const missingTables = `SELECT name FROM unnest(ARRAY['prices', 'price_store', 'price_kinds']) name
+WHERE to_regclass(quote_ident(current_schema()) || '.' || name) IS NULL`
+
+// defaultWrites generates the statements that leave other roles at most SELECT on the tables in list $1.
 const defaultWrites = `SELECT format('REVOKE %s ON TABLE %s.%I FROM %s', string_agg(privilege_type, ', ' ORDER BY privilege_type),
 	relnamespace::regnamespace, relname, coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
 FROM pg_class, aclexplode(relacl)
-WHERE pg_class.oid IN ('prices'::regclass, 'price_store'::regclass) AND grantee <> relowner AND privilege_type <> 'SELECT'
+WHERE pg_class.oid IN (SELECT to_regclass(unnest($1::text[]))) AND grantee <> relowner AND privilege_type <> 'SELECT'
 GROUP BY relnamespace, relname, grantee ORDER BY 1`
 
 // revokeDefaultWrites takes back the write access that default privileges have given other roles to the new tables.
 // Some providers give it to the role of their public HTTP API, through which anyone could delete prices.
-func (m *migration) revokeDefaultWrites(ctx context.Context) {
-	statements := m.strings(ctx, "read privileges on the new tables", defaultWrites)
+func (m *migration) revokeDefaultWrites(ctx context.Context, tables []string) {
+	statements := m.strings(ctx, "read privileges on the new tables", defaultWrites, tables)
 	m.run(ctx, statements...)
 }

@@ -202,3 +202,19 @@ table "price_store" {
     expr = "single"
   }
 }
+
+table "price_kinds" {
+  schema  = schema.public
+  comment = "Whether each network's prices are live or recorded"
+
+  column "network" {
+    type = text
+  }
+  column "kind" {
+    type = text
+  }
+
+  primary_key {
+    columns = [column.network]
+  }
+}

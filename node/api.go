@@ -25,9 +25,6 @@ func (n *Node) Policy() consensus.Policy {
 // Feed returns the event feed behind /v1/stream.
 func (n *Node) Feed() *api.Feed { return n.feed }
 
-// Recorded reports whether the node's source replays recorded prices.
-func (n *Node) Recorded() bool { return n.fetches.IsReplay() }
-
 // Pairs returns the pairs in GP_PAIRS order. The caller must not modify the slice.
 func (n *Node) Pairs() []price.Pair { return n.listedPairs }
 

@@ -118,6 +118,8 @@ func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 // the writer for the current flush window, and closes everything. Any other prices stay pending in the
 // journal. It returns nil after a clean shutdown, or the error that stopped the node.
 func (n *Node) Run(ctx context.Context) error {
+	ctx, n.guard.stop = context.WithCancelCause(ctx)
+	defer n.guard.stop(nil)
 	var running sync.WaitGroup
 	running.Go(func() { n.observer.Run(ctx) })
 	running.Go(func() { n.signer.Run(ctx) })
@@ -134,6 +136,9 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() { n.facts.ConfirmStart(ctx) })
 	err := n.link.Network.Run(ctx)
 	running.Wait()
+	if errors.Is(context.Cause(ctx), errTrial) {
+		err = errors.Join(err, errTrial)
+	}
 	return errors.Join(err, n.shutDown(context.WithoutCancel(ctx)))
 }
 

@@ -16,8 +16,8 @@ import (
 // with an error if any pair has no price.
 type Source = fetch.Source
 
-// lastSignedTimeout is how long a starting node waits for the database to say when each pair last had a price.
-const lastSignedTimeout = 2 * time.Second
+// startupQueryTimeout is how long a starting node waits for a query that it can do without.
+const startupQueryTimeout = 2 * time.Second
 
 // openSource returns given or, if that is nil, a Source for the configured sources.
 func openSource(ctx context.Context, env environment.Env, m memory, series *store.Series, given Source, opened *closer) Source {
@@ -29,6 +29,7 @@ func openSource(ctx context.Context, env environment.Env, m memory, series *stor
 		m.metrics.CountRequest(name, answers, err)
 		m.fetches.RecordRequest(name, err)
 	})
+	market.Admit = func(isRecorded bool) error { return m.guard.admit(context.WithoutCancel(ctx), isRecorded) }
 	if env.Config.Feeds != nil { // otherwise no pair can be halted
 		market.LastSigned = lastSigned(ctx, env, m, series)
 	}
@@ -45,7 +46,7 @@ func openSource(ctx context.Context, env environment.Env, m memory, series *stor
 // lastSigned looks up when each pair last had a price. It needs the database, because a halt can outlast GP_ARCHIVE.
 // If the database is unavailable, it falls back to the journal.
 func lastSigned(ctx context.Context, env environment.Env, m memory, series *store.Series) func(price.Pair) time.Time {
-	ctx, cancel := context.WithTimeout(ctx, lastSignedTimeout)
+	ctx, cancel := context.WithTimeout(ctx, startupQueryTimeout)
 	defer cancel()
 	stored := map[price.Pair]time.Time{}
 	tickers, _ := series.Tickers(ctx, env.Policy.Pairs, env.Now()) // the store check reports errors

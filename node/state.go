@@ -38,6 +38,7 @@ type memory struct {
 	history       *history.History
 	averages      *average.Averages
 	fetches       *monitor.Fetches
+	guard         *guard
 	feed          *api.Feed
 	metrics       *metrics.Metrics
 	restored      consensus.Round // the newest round in the journal at startup, or 0; never changes
@@ -48,6 +49,9 @@ func (m *memory) forget(list []*consensus.Certificate) {
 	m.history.Forget(list)
 	m.averages.Forget(list)
 }
+
+// Recorded reports whether the node's source or its history has recorded prices.
+func (m *memory) Recorded() bool { return m.guard.isTrial.Load() || m.fetches.IsReplay() }
 
 // openStores opens the journal and, if prices is nil, the database.
 func openStores(ctx context.Context, env environment.Env, prices store.Prices, opened *closer) (stores, error) {
@@ -100,8 +104,12 @@ func restoreMemory(ctx context.Context, env environment.Env, s stores, registere
 		return memory{}, err
 	}
 	m.restored = newest
+	m.guard = &guard{stores: s, env: env, isNew: newest == 0, stop: func(error) {}}
+	if err := m.guard.open(ctx); err != nil {
+		return memory{}, err
+	}
 	m.renewal = finality.NewRenewal(m.core.Engine, env.Address(), s.attestations, certificates)
-	m.feed, m.metrics = api.NewFeed(env.Now(), m.fetches.IsReplay), newMetrics(env, registerer)
+	m.feed, m.metrics = api.NewFeed(env.Now(), m.Recorded), newMetrics(env, registerer)
 	return m, nil
 }
 

@@ -177,7 +177,7 @@ func TestReaderExplainsUnusableFiles(t *testing.T) {
 		"copy the -wal":      func(path string) { noError(t, os.Truncate(path, 0)) },
 		"take a new one":     func(path string) { noError(t, os.Truncate(path, 8192)) },
 		"a node's prices.db": func(path string) { noError(t, os.WriteFile(path, []byte("time,close\n"), 0o600)) },
-		"no tables":          run("DROP TABLE prices; DROP TABLE price_store; DROP TABLE gossip_price_versions"),
+		"no tables":          run("DROP TABLE prices; DROP TABLE price_store; DROP TABLE price_kinds; DROP TABLE gossip_price_versions"),
 		"a node's journal":   run("PRAGMA application_id = 0x67506a32"),
 		"another program":    run("PRAGMA application_id = 1"),
 		"later version":      run("PRAGMA user_version = 99"),

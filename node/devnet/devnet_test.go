@@ -340,6 +340,49 @@ func TestPriceIsMarkedNotLiveAfterRestartWithinRound(t *testing.T) {
 	}
 }
 
+// A devnet with only custom sources is live, like one that reaches Coinbase.
+func TestDevnetKeepsLiveAndRecordedPricesApart(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write([]byte(`{"usd": 1500}`))
+	}))
+	t.Cleanup(server.Close)
+	recorded, _ := options(t)
+	live := recorded
+	live.Feeds = filepath.Join(t.TempDir(), "feeds.yaml")
+	feeds := "sources: {api: {url: '" + server.URL + "', price: $.usd, pair: ETH-USD}}\npairs: {ETH-USD: {sources: [api]}}"
+	if err := os.WriteFile(live.Feeds, []byte(feeds), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, o := range []devnet.Options{recorded, live, recorded} {
+		out := new(output)
+		o.Out = out
+		ctx, stop := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- devnet.Run(ctx, o) }()
+		out.waitStored(t, "ETH-USD")
+		stop()
+		if err := <-ended; err != nil {
+			t.Fatal(err)
+		}
+	}
+	for pattern, want := range map[string]string{".": "2500.25", "recorded-*": "2500.25", "live-*": "1500"} {
+		files, _ := filepath.Glob(filepath.Join(recorded.Data, pattern, "prices.db"))
+		if len(files) != 1 {
+			t.Fatalf("%s has the databases %q, want one", pattern, files)
+		}
+		prices, err := store.OpenReader(t.Context(), "sqlite:"+files[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		page, err := prices.List(t.Context(), store.Query{Network: "devnet"})
+		isOther := func(row consensus.Row) bool { return row.Price.String() != want }
+		if err = errors.Join(err, prices.Close()); err != nil || len(page.Rows) == 0 || slices.ContainsFunc(page.Rows, isOther) {
+			t.Errorf("%s has the rows %v (error: %v), want only the price %s", pattern, page.Rows, err, want)
+		}
+	}
+}
+
 // Exchanges are replayed, and custom sources are live.
 func TestDevnetSignsPairsOfFeedsFile(t *testing.T) {
 	t.Parallel()

@@ -17,7 +17,7 @@ func blocksNotRunByScripts() map[string]string {
 		"go test ./...":         "these are the steps of .ci/run",
 		"systemctl enable":      "needs systemd as PID 1; follow.sh runs the node the way the unit does",
 		"export GP_RELAYRPC":    "needs a chain; test/onchain runs a relay against anvil",
-		"docker compose --prof": "needs images from a registry; scripts/lint.sh checks their configuration",
+		"docker compose --profile m": "needs images from a registry; scripts/lint.sh checks their configuration",
 
 		"cp deploy/nginx/":                   "changes the system's nginx; test/public runs its own with this file",
 		"nginx -t":                           "needs systemd as PID 1; test/public starts nginx directly",

@@ -12,9 +12,9 @@ import (
 
 // Hint explains how to run on recorded prices. Show it only if the node has never had a price, because a production
 // node must not sign them during an outage.
-const Hint = "To try gossip-price offline, set GP_PRICEURL to a 'gossip-price replay-prices' server. With the " +
-	"repository's Compose file, add COMPOSE_PROFILES=offline and GP_PRICEURL=http://replay:8080 to .env and " +
-	"run 'docker compose up -d'."
+const Hint = "To try gossip-price offline, set GP_PRICEURL to a 'gossip-price replay-prices' server. That network can " +
+	"then never sign live prices. With the repository's Compose file, add COMPOSE_PROFILES=offline, GP_NETWORK=demo and " +
+	"GP_PRICEURL=http://replay:8080 to .env and run 'docker compose up -d'."
 
 // WouldHelp reports whether a fetch queried only the real exchanges, and reached none of them.
 func WouldHelp(cfg *config.Config, quotes []price.Quote) bool {
