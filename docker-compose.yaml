@@ -1,5 +1,5 @@
-# Runs a complete network on one machine: PostgreSQL, a bootstrap node and four gossip nodes. Works with
-# Compose 1.29 and v2. See docs/guides/compose.md.
+# Runs a complete network on one machine: PostgreSQL, a bootstrap node and four gossip nodes.
+# See docs/guides/compose.md.
 #
 # The setup service generates the keys, the passwords and the roster, and stores them in volumes. Each container
 # mounts only the secrets that it needs. A key or password in .env takes the place of the generated one.

@@ -39,7 +39,7 @@ main() {
   need softhsm2-util softhsm2
   need pkcs11-tool opensc
   [ "$(uname)" != Linux ] || need strace strace
-  ! can_install || need docker-compose docker-compose
+  ! can_install || need docker-compose docker-compose # Compose 1.29 must still read the Compose files
   need_nginx
   need_postgres
   if [ $# = 0 ]; then

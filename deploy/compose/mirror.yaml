@@ -1,4 +1,4 @@
-# Runs a mirror. Copy this file to a directory of its own as docker-compose.yaml. Works with Compose 1.29 and v2.
+# Runs a mirror. Copy this file to a directory of its own as docker-compose.yaml.
 # See docs/guides/mirror.md for installation.
 #
 # `docker compose down -v` deletes the volume with the bookmarks and the SQLite file, if you use one.

@@ -1,4 +1,4 @@
-# Runs a relay. Copy this file to a directory of its own as docker-compose.yaml. Works with Compose 1.29 and v2.
+# Runs a relay. Copy this file to a directory of its own as docker-compose.yaml.
 # See docs/guides/relay.md for installation.
 #
 # WARNING: `docker compose down -v` deletes the relay's key, and with it the access to its funds.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Starts the release's Compose cluster on its published keys and passwords, and upgrades it as docs/guides/compose.md
-# says. Then it restores the upgraded cluster's backup into a new cluster.
+# Starts the release's Compose cluster, and upgrades it as docs/guides/compose.md says. Then it restores the
+# upgraded cluster's backup into a new cluster.
 # usage: test/docs/upgraded.sh
 #
 # scripts/compose-e2e.sh runs it. To run it alone, you need a Docker engine, the image $GOSSIP_PRICE_IMAGE, and Go.
@@ -10,14 +10,13 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . scripts/lib.sh
 unset "${!GP_@}" "${!COMPOSE_@}"
 
-readonly REPO=$PWD RELEASE=0609fee NEW_IMAGE=$GOSSIP_PRICE_IMAGE
+readonly REPO=$PWD NEW_IMAGE=$GOSSIP_PRICE_IMAGE
 readonly ROWS_WAIT=180 # seconds to wait for new rows, which normally take 20 s
 export COMPOSE_PROJECT_NAME=gossip-price-upgraded-$$ GOSSIP_PRICE_IMAGE=gossip-price:upgraded-$$
 export COMPOSE_PROFILES=offline GP_PRICEURL=http://replay:8080 GP_FETCHPRICEINTERVAL=5s GP_SETTLEPERIOD=2s GP_FLUSHINTERVAL=2s
 export DB_PORT=${DB_PORT:-0} NODE1_PORT=${NODE1_PORT:-0} NODE2_PORT=${NODE2_PORT:-0} NODE3_PORT=${NODE3_PORT:-0} NODE4_PORT=${NODE4_PORT:-0}
 
-work=      # the user's checkout, which has only the Compose file
-published= # the release's roster
+work= # the user's checkout, which has only the Compose file
 
 # follow runs a block of the manual in a shell that has count_prices. It skips the build, which takes minutes.
 follow() {
@@ -30,26 +29,23 @@ follow() {
 sql() { docker compose exec -T db psql -U postgres -At -c "$1" </dev/null; }
 has_rows() { [ "$(sql "SELECT count(*) FROM prices WHERE $1" 2>/dev/null || echo 0)" -ge 2 ]; }
 await_new_rows() { wait_for "$ROWS_WAIT" "$1" has_rows "round_time > '$(sql 'SELECT now()')'"; }
-node1() { docker compose exec -T node1 gossip-price "$@"; }
 signed() { curl -fsS "http://$(docker compose port node1 9000)/v1/prices?pending=1&limit=500" | jq -r '.prices[].id'; }
 has_ids() { [ -z "$(comm -13 <(sql 'SELECT id FROM prices' | sort) <(sort <<<"$1"))" ]; }
 has_pending() { signed | grep -vFf <(sql 'SELECT id FROM prices') >/dev/null; }
-logs_in() { docker compose exec -T -e "PGPASSWORD=$2" db psql -h db -U "$1" -c 'SELECT 1' </dev/null; }
 verify_rows() { follow docs/guides/compose.md signers= | tail -n 1 | grep -F ' 0 failed'; }
 
 # start_release compiles the release on the host, where Go's cache has it, and puts it into a copy of the new image.
 start_release() {
   local checkout
-  checkout=$(scripts/checkout.sh "$RELEASE")
+  checkout=$(scripts/checkout.sh "$(latest_release)")
   go build -C "$checkout" -ldflags '-linkmode external -extldflags -static -s -w' -o "$work/gossip-price" ./cmd/gossip-price
   cd "$work"
   printf '%s\n' "FROM $NEW_IMAGE" 'COPY gossip-price /' 'ENV GODEBUG=netdns=go' >Dockerfile
   docker build -q -t "$GOSSIP_PRICE_IMAGE" .
   cp "$checkout/docker-compose.yaml" .
-  GP_MINIMUMSIGNERCOUNT=2 docker compose up -d
+  docker compose up -d
   wait_for "$ROWS_WAIT" "the release has stored rows" has_rows true
-  published=$(node1 config </dev/null | sed -n 's/^GP_SIGNERS *//p')
-  GP_SETTLEPERIOD=1h docker compose up -d # the default quorum, and prices that only the journals have
+  GP_SETTLEPERIOD=1h docker compose up -d # prices that only the journals have
   wait_for "$ROWS_WAIT" "the release has pending prices" has_pending
 }
 
@@ -62,24 +58,14 @@ check_upgrade() {
   await_new_rows "the upgraded cluster stores rows"
   wait_for "$ROWS_WAIT" "all of the release's prices are stored" has_ids "$ids"
   follow README.md 'docker compose exec db psql' | grep ETH-USD
+  [ "$(sql 'SELECT kind FROM price_kinds')" = recorded ] || die "the upgraded nodes didn't mark their prices as recorded"
   verify_rows
-}
-
-check_published_secrets() {
-  local user
-  for user in postgres gossip_price_node; do
-    { logs_in "$user" development 2>&1 || true; } | grep 'password authentication failed' ||
-      die "$user accepts the published password"
-  done
-  { node1 prices --limit 1 --json </dev/null | node1 verify --signers "$published" --quorum 1 || true; } | grep -F ' 1 failed' ||
-    die "a published key signed the latest price"
-  follow docs/guides/prices.md 'docker cp'
-  [ "$(grep -F "${published//,/$'\n'}" roster.txt | grep -c until=)" = 4 ] || die "the roster keeps a published key"
 }
 
 check_move() {
   local stored
   stored=$(sql 'SELECT id FROM prices')
+  follow docs/guides/prices.md 'docker cp'
   follow docs/guides/compose.md 'docker compose exec -T db pg_dump'
   docker compose down -v
   follow docs/guides/compose.md 'docker compose up -d db'
@@ -111,7 +97,6 @@ main() {
   {
     start_release
     check_upgrade
-    check_published_secrets
     check_move
   } >"$work/transcript" 2>&1
   say "passed in $SECONDS s"

@@ -1,4 +1,4 @@
-# Runs network {{.Name}}: Postgres, a bootstrap node and the gossip nodes. Works with Compose 1.29 and v2. See README.txt.
+# Runs network {{.Name}}: Postgres, a bootstrap node and the gossip nodes. See README.txt.
 
 x-app: &app
   image: ${GOSSIP_PRICE_IMAGE:-gossip-price:local}

@@ -1,4 +1,4 @@
-# Runs one node in network {{.Network}}. Works with Compose 1.29 and v2.
+# Runs one node in network {{.Network}}.
 # You may edit this file: 'gossip-price org join' never rewrites it.
 
 x-app: &app
