@@ -65,38 +65,7 @@ x-node: &node
   stop_grace_period: 10s
   depends_on:
     migrate: {condition: service_completed_successfully}
-    handover: {condition: service_started}
     bootstrap: {condition: service_started}
-
-x-setup: &setup
-  <<: *app
-  healthcheck: {disable: true}
-  network_mode: none
-  environment:
-    GP_NETWORK: ${GP_NETWORK:-}
-    GP_SIGNERS: ${GP_SIGNERS:-}
-    GP_ROSTERFILE: ${GP_ROSTERFILE:-}
-    GP_MINIMUMSIGNERCOUNT: ${GP_MINIMUMSIGNERCOUNT:-}
-    GP_BOOTSTRAPADDR: ${GP_BOOTSTRAPADDR:-}
-    EXTRA_SIGNERS: ${EXTRA_SIGNERS:-}
-    BOOTSTRAP_PRIVATEKEY: ${BOOTSTRAP_PRIVATEKEY:-}
-    NODE1_PRIVATEKEY: ${NODE1_PRIVATEKEY:-}
-    NODE2_PRIVATEKEY: ${NODE2_PRIVATEKEY:-}
-    NODE3_PRIVATEKEY: ${NODE3_PRIVATEKEY:-}
-    NODE4_PRIVATEKEY: ${NODE4_PRIVATEKEY:-}
-    POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:-}
-    NODE_DB_PASSWORD: ${NODE_DB_PASSWORD:-}
-    GRAFANA_PASSWORD: ${GRAFANA_PASSWORD:-}
-  volumes:
-    - cluster:/cluster
-    - owner-password:/passwords/owner
-    - node-password:/passwords/node
-    - grafana-password:/passwords/grafana
-    - bootstrap:/nodes/bootstrap
-    - node1:/nodes/node1
-    - node2:/nodes/node2
-    - node3:/nodes/node3
-    - node4:/nodes/node4
 
 services:
   db:
@@ -154,17 +123,38 @@ services:
       - node4:/volumes/node4
 
   setup:
-    <<: *setup
+    <<: *app
+    healthcheck: {disable: true}
+    network_mode: none
+    environment:
+      GP_NETWORK: ${GP_NETWORK:-}
+      GP_SIGNERS: ${GP_SIGNERS:-}
+      GP_ROSTERFILE: ${GP_ROSTERFILE:-}
+      GP_MINIMUMSIGNERCOUNT: ${GP_MINIMUMSIGNERCOUNT:-}
+      GP_BOOTSTRAPADDR: ${GP_BOOTSTRAPADDR:-}
+      EXTRA_SIGNERS: ${EXTRA_SIGNERS:-}
+      BOOTSTRAP_PRIVATEKEY: ${BOOTSTRAP_PRIVATEKEY:-}
+      NODE1_PRIVATEKEY: ${NODE1_PRIVATEKEY:-}
+      NODE2_PRIVATEKEY: ${NODE2_PRIVATEKEY:-}
+      NODE3_PRIVATEKEY: ${NODE3_PRIVATEKEY:-}
+      NODE4_PRIVATEKEY: ${NODE4_PRIVATEKEY:-}
+      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:-}
+      NODE_DB_PASSWORD: ${NODE_DB_PASSWORD:-}
+      GRAFANA_PASSWORD: ${GRAFANA_PASSWORD:-}
+    volumes:
+      - cluster:/cluster
+      - owner-password:/passwords/owner
+      - node-password:/passwords/node
+      - grafana-password:/passwords/grafana
+      - bootstrap:/nodes/bootstrap
+      - node1:/nodes/node1
+      - node2:/nodes/node2
+      - node3:/nodes/node3
+      - node4:/nodes/node4
     command: [compose, setup]
     depends_on:
       db-volume: {condition: service_completed_successfully}
       bootstrap: {condition: service_started} # only so that the image is built first
-
-  handover: # if nodes that have no roster file were running during setup, writes it once they have been replaced
-    <<: *setup
-    command: [compose, handover]
-    depends_on:
-      migrate: {condition: service_completed_successfully}
 
   bootstrap:
     <<: *app

@@ -20,9 +20,9 @@ import (
 
 // exchange serves recorded prices, or acts as a proxy for live ones.
 type exchange struct {
-	replay   *source.Replay
-	isLive   atomic.Bool
-	isDown   atomic.Bool // a proxy returns its own error page
+	replay *source.Replay
+	isLive atomic.Bool
+	isDown atomic.Bool // a proxy returns its own error page
 }
 
 func (e *exchange) ServeHTTP(w http.ResponseWriter, r *http.Request) {

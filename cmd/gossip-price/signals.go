@@ -42,7 +42,7 @@ func stopRuleOf(c *cobra.Command) stopRule {
 	case "gossip-price", "gossip-price devnet", "gossip-price relay": // flush work in progress
 		return stopRule{grace: longGrace}
 	case "gossip-price org new", "gossip-price org join", "gossip-price org change", "gossip-price keygen",
-		"gossip-price compose setup", "gossip-price compose handover":
+		"gossip-price compose setup":
 		return stopRule{grace: longGrace} // finish writing files
 	case "gossip-price migrate", "gossip-price compose migrate": // Postgres rolls back an unfinished transaction anyway
 		return stopRule{grace: shortGrace}

@@ -38,8 +38,8 @@ func TestSQLiteGetsCandleIndexUnlessFileIsLarge(t *testing.T) {
 		const query = "SELECT (SELECT count(*) FROM sqlite_schema WHERE name = 'prices_candles'), * FROM pragma_user_version"
 		var indexes, version int
 		err = errors.Join(db.QueryRowContext(t.Context(), query).Scan(&indexes, &version), db.Close())
-		if err != nil || indexes != want || version != 1 {
-			t.Errorf("%d bytes: got %d candle indexes and version %d (error: %v), want %d and 1", size, indexes, version, err, want)
+		if err != nil || indexes != want || version != 2 {
+			t.Errorf("%d bytes: got %d candle indexes and version %d (error: %v), want %d and 2", size, indexes, version, err, want)
 		}
 	}
 }

@@ -32,14 +32,14 @@ func TestComposeServicesAreHardened(t *testing.T) {
 	for _, file := range []string{"docker-compose.yaml", "node/org/template/docker-compose.yaml"} {
 		text := withoutComments(t, file)
 		wantLines(t, regexp.MustCompile(`x-app: &app\n(?: .*\n)+`).FindString(text), hardened...)
-		for _, anchor := range regexp.MustCompile(`x-(?:node|setup): &\w+\n(?: .*\n)+`).FindAllString(text, -1) {
+		for _, anchor := range regexp.MustCompile(`x-node: &\w+\n(?: .*\n)+`).FindAllString(text, -1) {
 			wantLines(t, anchor, `<<: \*app`)
 		}
 		database := regexp.MustCompile(`\n  db:\n(?:    .*\n)+`).FindString(text)
 		wantLines(t, database, "user: postgres", "read_only: true")
 		_, services, _ := strings.Cut(text, "\nservices:\n")
 		for _, service := range regexp.MustCompile(`(?m)^  \S+:\n(?:    .*\n)+`).FindAllString(services, -1) {
-			if !regexp.MustCompile(`<<: \*(app|node|setup)\n`).MatchString(service) {
+			if !regexp.MustCompile(`<<: \*(app|node)\n`).MatchString(service) {
 				wantLines(t, service, hardened...)
 			}
 		}

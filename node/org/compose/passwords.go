@@ -1,18 +1,12 @@
 package compose
 
 import (
-	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
-	"io"
 	"os"
-	"strings"
-
-	"github.com/gossip-price/gossip-price/migrations/grants"
 )
 
-// publishedPassword is the password in volumes that release 0609fee and earlier ones created.
+// publishedPassword is the password that earlier releases published.
 const publishedPassword = "development"
 
 // createPasswords generates the missing passwords. A password in .env takes their place, and is never stored.
@@ -39,20 +33,4 @@ func (v Volumes) writePassfile(user string) error {
 		return err
 	}
 	return write(v.passfile(user), "*:*:*:*:"+string(password))
-}
-
-// PrepareMigration lets migrate log in to a database whose owner may have the published password. migrate itself sets
-// the password of the nodes' role.
-func (v Volumes) PrepareMigration(ctx context.Context, log io.Writer) error {
-	ownerURL := os.Getenv("GP_DATABASEURL")
-	if !exists(v.passfile("owner")) {
-		// An upgrade migrates before the first setup. Both passwords must stay, because the old nodes are still running.
-		ownerURL = strings.Replace(ownerURL, ":@", ":"+publishedPassword+"@", 1)
-		return errors.Join(os.Setenv("GP_DATABASEURL", ownerURL), os.Unsetenv("GP_NODEDATABASEURL"))
-	}
-	replaced, err := grants.ReplacePassword(ctx, ownerURL, publishedPassword)
-	if replaced {
-		fmt.Fprintln(log, "replaced the published password of the database's owner")
-	}
-	return err
 }

@@ -3,7 +3,6 @@ package compose
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -31,17 +30,6 @@ type lines struct {
 	members []roster.MemberLine
 }
 
-// createRoster writes the first roster. The members that the journals record keep the rounds that they have signed, and
-// no later one. The new members share the last of those rounds, or the nodes would report a lost quorum until it ends.
-// While a node is running, the error wraps global.ErrInUse.
-func (v Volumes) createRoster(ctx context.Context, log io.Writer, network string, wanted term) error {
-	past, last, err := v.readJournals(ctx, network)
-	if err != nil {
-		return err
-	}
-	return v.writeRoster(log, past.followedBy(wanted, last, last.Add(time.Second)), last)
-}
-
 // updateRoster schedules a change if the roster ends with other members or another quorum than the wanted ones.
 func (v Volumes) updateRoster(log io.Writer, wanted term, now time.Time) error {
 	text, err := os.ReadFile(v.roster())
@@ -59,7 +47,7 @@ func (v Volumes) updateRoster(log io.Writer, wanted term, now time.Time) error {
 	}
 	past := lines{quorums: current.QuorumLines(), members: current.MemberLines()}
 	at := later(now.Add(notice), last.From.Add(time.Second)).Truncate(time.Second)
-	return v.writeRoster(log, past.followedBy(wanted, at, at), at)
+	return v.writeRoster(log, past.followedBy(wanted, at), at)
 }
 
 // writeRoster writes a roster, if nodes can use it from the given time on.
@@ -79,27 +67,26 @@ func (v Volumes) writeRoster(log io.Writer, content lines, from time.Time) error
 	return nil
 }
 
-// followedBy returns lines that end with the wanted term. Its new members start at join. The other members leave at
-// end, which is also when the quorum changes.
-func (l lines) followedBy(wanted term, join, end time.Time) lines {
+// followedBy returns lines that end with the wanted term, which starts at the given time.
+func (l lines) followedBy(wanted term, at time.Time) lines {
 	next := lines{quorums: slices.Clone(l.quorums)}
 	if len(l.quorums) == 0 {
 		next.quorums = []roster.QuorumLine{{Count: wanted.quorum}}
 	} else if l.quorums[len(l.quorums)-1].Count != wanted.quorum {
-		next.quorums = append(next.quorums, roster.QuorumLine{Count: wanted.quorum, From: end})
+		next.quorums = append(next.quorums, roster.QuorumLine{Count: wanted.quorum, From: at})
 	}
 	joining := maps.Clone(wanted.members)
 	for _, line := range l.members {
 		if _, stays := wanted.members[line.Address]; line.Until.IsZero() && stays {
 			delete(joining, line.Address)
 		} else if line.Until.IsZero() {
-			line.Until = end
+			line.Until = at
 		}
 		line.Comment = wanted.members[line.Address] // a former member's name passes to its successor
 		next.members = append(next.members, line)
 	}
 	for address, name := range joining {
-		next.members = append(next.members, roster.MemberLine{Address: address, From: join, Comment: name})
+		next.members = append(next.members, roster.MemberLine{Address: address, From: at, Comment: name})
 	}
 	slices.SortFunc(next.members, func(a, b roster.MemberLine) int {
 		return cmp.Or(a.From.Compare(b.From), cmp.Compare(a.Comment, b.Comment), a.Address.Compare(b.Address))

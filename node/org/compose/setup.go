@@ -2,17 +2,16 @@ package compose
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/internal/devkeys"
@@ -22,14 +21,18 @@ import (
 // nodes lists the services that sign prices.
 var nodes = []string{"node1", "node2", "node3", "node4"}
 
+var errTooOld = errors.New("this cluster has no generated keys and passwords. If it is older than release 4d813ca, " +
+	"check out that release, run 'docker compose build && docker compose up -d', and then upgrade again")
+
 // SetUp creates the files that the services need. Each file is written atomically and a secret is never replaced, so a
 // later run completes an interrupted one.
-func (v Volumes) SetUp(ctx context.Context, log io.Writer, now time.Time) error {
+func (v Volumes) SetUp(log io.Writer, now time.Time) error {
+	journals, _ := filepath.Glob(v.path("nodes", "*", "*.db")) // only fails for a bad pattern
+	if len(journals) > 0 && !exists(v.bootstrapAddr()) && !exists(v.passfile("owner")) {
+		return errTooOld
+	}
 	cfg, err := config.LoadWithoutRoster()
 	if err != nil {
-		return err
-	}
-	if err := rejectPublished(&cfg); err != nil {
 		return err
 	}
 	wanted, err := v.wantedTerm(&cfg)
@@ -39,46 +42,19 @@ func (v Volumes) SetUp(ctx context.Context, log io.Writer, now time.Time) error 
 	if err := errors.Join(v.createPasswords(), v.writeBootstrapAddr()); err != nil {
 		return err
 	}
-	if hasOwnRoster(&cfg) {
+	if len(cfg.Signers) > 0 || cfg.SignersFile != "" {
 		return nil
 	}
 	if exists(v.roster()) {
 		return v.updateRoster(log, wanted, now)
 	}
-	if err := v.createRoster(ctx, log, cfg.Network, wanted); !errors.Is(err, global.ErrInUse) {
-		return err
-	}
-	return nil // HandOver creates it
+	return v.writeRoster(log, lines{}.followedBy(wanted, time.Time{}), time.Time{})
 }
 
-// HandOver creates the roster that SetUp couldn't. Compose 1.29 runs setUp while the old nodes are still signing, and
-// replaces them only afterward. The new nodes wait for the roster, so they leave their journals unlocked.
-func (v Volumes) HandOver(ctx context.Context, log io.Writer) error {
-	cfg, err := config.LoadWithoutRoster()
-	if err != nil || hasOwnRoster(&cfg) || exists(v.roster()) {
-		return err
-	}
-	wanted, err := v.wantedTerm(&cfg)
-	if err != nil {
-		return err
-	}
-	return retry(ctx, log, global.ErrInUse, func() error { return v.createRoster(ctx, log, cfg.Network, wanted) })
-}
-
-func hasOwnRoster(cfg *config.Config) bool { return len(cfg.Signers) > 0 || cfg.SignersFile != "" }
-
-// rejectPublished rejects settings that would make the nodes trust a key that anyone can use.
-func rejectPublished(cfg *config.Config) error {
-	for _, signer := range cfg.Signers {
-		if devkeys.Has(signer) {
-			return fmt.Errorf("%w. List the addresses of nodes that you added in EXTRA_SIGNERS",
-				publishedError("GP_SIGNERS"))
-		}
-	}
-	for _, peer := range cfg.BootstrapAddr {
-		if address, _ := nodekey.PeerAddress(peer.ID); devkeys.Has(address) {
-			return publishedError("GP_BOOTSTRAPADDR")
-		}
+// CheckMigration rejects the upgrade of a cluster that has never been set up.
+func (v Volumes) CheckMigration() error {
+	if !exists(v.passfile("owner")) {
+		return errTooOld
 	}
 	return nil
 }

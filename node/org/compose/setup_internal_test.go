@@ -18,7 +18,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
@@ -55,7 +54,7 @@ func newVolumes(t *testing.T) Volumes {
 func setUp(t *testing.T, v Volumes, at time.Time) (log string) {
 	t.Helper()
 	var out strings.Builder
-	if err := v.SetUp(t.Context(), &out, at); err != nil {
+	if err := v.SetUp(&out, at); err != nil {
 		t.Fatal(err)
 	}
 	return out.String()
@@ -119,51 +118,22 @@ func TestSetupKeepsWhatAnEarlierRunWrote(t *testing.T) { //nolint:paralleltest /
 	}
 }
 
-// runOldNode leaves a journal open. The node once had a quorum of 2, and has a certificate for the given round.
-func runOldNode(t *testing.T, v Volumes, service string, old *storetest.Network, round consensus.Round) *store.Journal {
-	j := must(store.OpenJournal(t.Context(), v.path("nodes", service, network+".db"), network, slog.New(slog.DiscardHandler)))
-	t.Cleanup(func() { _ = j.Close() })
-	must(j.Begin(t.Context(), store.Term{Roster: old.Term().Roster, Quorum: 2}, round-6000))
-	must(j.Begin(t.Context(), old.Term(), round-3000))
-	termOf := func(consensus.Round) store.Term { return old.Term() }
-	must(j.KeepByRound(t.Context(), termOf, []*consensus.Certificate{old.Certify(t, round, 3000, "ETH-USD")}))
-	return j
-}
-
-func TestOldKeysKeepTheRoundsThatTheySigned(t *testing.T) { //nolint:paralleltest // sets variables
-	v, old := newVolumes(t), storetest.NewNetwork(t, network, 4, 3)
-	behind, ahead := runOldNode(t, v, "node1", old, lastOld-600), runOldNode(t, v, "node3", old, lastOld)
-	_ = behind.Close()
-	setUp(t, v, now)
-	if err := v.createRoster(t.Context(), io.Discard, network, term{}); !errors.Is(err, global.ErrInUse) || exists(v.roster()) {
-		t.Fatalf("while node3 runs: got %v (roster written: %t), want ErrInUse and no roster", err, exists(v.roster()))
+// Such a cluster has journals, but none of the files that setup generates.
+func TestClusterOnPublishedKeysIsLeftAlone(t *testing.T) { //nolint:paralleltest // sets variables
+	v := newVolumes(t)
+	journal := must(store.OpenJournal(t.Context(), v.path("nodes", "node1", network+".db"), network, slog.New(slog.DiscardHandler)))
+	if err := journal.Close(); err != nil {
+		t.Fatal(err)
 	}
-	_ = ahead.Close()
-	for range 2 { // the second run finds the eras already ended, as after a crash
-		_ = os.Remove(v.roster())
-		if err := v.HandOver(t.Context(), io.Discard); err != nil {
-			t.Fatal(err)
+	want := v.files()
+	for _, err := range []error{v.CheckMigration(), v.SetUp(io.Discard, now)} {
+		if err == nil || !strings.Contains(err.Error(), "4d813ca") {
+			t.Errorf("got %v, want an error that names 4d813ca", err)
 		}
-		wantTerm(t, v, time.Unix(0, 0), 2, old.Term().Roster)
-		wantTerm(t, v, (lastOld - 1).Start(), 2, old.Term().Roster)
-		wantTerm(t, v, lastOld.Start(), 2, append(v.addresses(), old.Term().Roster...))
-		wantTerm(t, v, (lastOld + 1).Start(), 3, v.addresses())
 	}
-	names := must(roster.Open(v.roster(), 0, now)).Current().Names()
-	if got := names.Label(v.addresses()[0]); got != "node1" {
-		t.Errorf("node1 is shown as %s", got)
+	if got := v.files(); !maps.Equal(got, want) {
+		t.Errorf("setup left the files %q, want no change", slices.Collect(maps.Keys(got)))
 	}
-}
-
-// A user who added a fifth node moves its address from GP_SIGNERS to EXTRA_SIGNERS.
-func TestAddedMemberStaysThroughHandover(t *testing.T) {
-	v, old := newVolumes(t), storetest.NewNetwork(t, network, 5, 4)
-	_ = runOldNode(t, v, "node1", old, lastOld).Close()
-	fifth := old.Term().Roster[4]
-	t.Setenv("EXTRA_SIGNERS", fifth.String())
-	setUp(t, v, now)
-	wantTerm(t, v, (lastOld - 1).Start(), 2, old.Term().Roster)
-	wantTerm(t, v, (lastOld + 1).Start(), 4, append(v.addresses(), fifth))
 }
 
 func TestChangesLeaveEarlierRoundsAlone(t *testing.T) {
@@ -194,9 +164,7 @@ func TestInstalledListIsRetired(t *testing.T) { //nolint:paralleltest // sets va
 
 func TestSetupRejectsUnsafeSettings(t *testing.T) {
 	for name, value := range map[string]string{
-		"GP_SIGNERS":            published + "," + signing.Address{1}.String() + "," + signing.Address{2}.String(),
 		"EXTRA_SIGNERS":         published,
-		"GP_BOOTSTRAPADDR":      "/dns/bootstrap/tcp/8000/p2p/16Uiu2HAmMUjGmiUhJeiZgu6ZZnLRkE2VViR2JgjqtW9aTZnHQqgg",
 		"BOOTSTRAP_PRIVATEKEY":  "0xac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80",
 		"NODE3_PRIVATEKEY":      "0xac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80",
 		"NODE4_PRIVATEKEY":      strings.Repeat("7", 63),
@@ -208,7 +176,7 @@ func TestSetupRejectsUnsafeSettings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			v := newVolumes(t)
 			t.Setenv(name, value)
-			err := v.SetUp(t.Context(), io.Discard, now)
+			err := v.SetUp(io.Discard, now)
 			if err == nil || !strings.Contains(err.Error(), name) || exists(v.roster()) {
 				t.Fatalf("got %v (roster written: %t), want an error that names %s", err, exists(v.roster()), name)
 			}

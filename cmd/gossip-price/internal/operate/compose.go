@@ -16,17 +16,11 @@ func ComposeCommand(env *cli.Env) *cobra.Command {
 		Use:   "setup",
 		Short: "Generate missing keys and passwords, and update the roster",
 		Args:  cobra.NoArgs,
-		RunE:  func(c *cobra.Command, _ []string) error { return root.SetUp(c.Context(), env.Stderr, time.Now()) },
-	}
-	handover := &cobra.Command{
-		Use:   "handover",
-		Short: "Write the first roster once the nodes have stopped",
-		Args:  cobra.NoArgs,
-		RunE:  func(c *cobra.Command, _ []string) error { return root.HandOver(c.Context(), env.Stderr) },
+		RunE:  func(*cobra.Command, []string) error { return root.SetUp(env.Stderr, time.Now()) },
 	}
 	migrate := MigrateCommand(env)
-	migrate.Short = "Replace the database's published passwords, and migrate it"
-	migrate.PreRunE = func(c *cobra.Command, _ []string) error { return root.PrepareMigration(c.Context(), env.Stderr) }
+	migrate.Short = "Migrate the database of a cluster that has been set up"
+	migrate.PreRunE = func(*cobra.Command, []string) error { return root.CheckMigration() }
 	node := &cobra.Command{
 		Use:   "node",
 		Short: "Wait for the generated files, and run a node",
@@ -34,6 +28,6 @@ func ComposeCommand(env *cli.Env) *cobra.Command {
 		RunE:  func(c *cobra.Command, _ []string) error { return root.RunNode(c.Context(), env.Stderr) },
 	}
 	c := &cobra.Command{Use: "compose", Short: "Steps of the repository's docker-compose.yaml", Hidden: true}
-	c.AddCommand(setup, handover, migrate, node)
+	c.AddCommand(setup, migrate, node)
 	return c
 }
