@@ -93,6 +93,7 @@ func allRolesGroups(t *testing.T, owner, node string) {
 	migrate(t, owner, "")
 	do(t, owner, fmt.Sprintf(`CREATE ROLE %s; CREATE ROLE %s LOGIN PASSWORD '%s' IN ROLE %[1]s;
 		GRANT SELECT ON prices, price_store TO %[1]s;
+		GRANT SELECT, INSERT ON price_kinds TO %[1]s;
 		GRANT INSERT (%[4]s) ON prices TO %[1]s`, group, name, password, strings.Replace(filled, " highest,", "", 1)))
 	if statements := migrate(t, owner, ""); len(statements) != 1 || !strings.HasSuffix(statements[0], "TO "+strings.Trim(group, `"`)) {
 		t.Errorf("ran %q, want a single grant to %s", statements, group)
