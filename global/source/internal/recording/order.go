@@ -33,7 +33,7 @@ func (r *recording) orderByTime() error {
 	case found == unordered:
 		slices.SortFunc(r.rows, func(a, b *row) int { return cmp.Or(compareTimes(a, b), int(a.line-b.line)) })
 	}
-	return r.rejectMixedPairs()
+	return nil
 }
 
 // parseTimes parses the time of each row and returns the order of the times.

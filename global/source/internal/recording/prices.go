@@ -2,6 +2,8 @@ package recording
 
 import (
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -9,9 +11,17 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// parsePrices sets the price of each row. A file has one decimal mark, so it is read once with each. The reading that
-// gets further is the right one, and if it fails too, its error names the faulty row.
+// noPrice matches an empty cell or a zero, which exports have for the time before a coin traded.
+var noPrice = regexp.MustCompile(`^[\pZ\p{Sc}]*(0+([.,]0*)?([eE][+-]?\d+)?)?[\pZ\p{Sc}]*$`)
+
+// parsePrices drops the sorted rows before the first price, and sets the price of the others. A later zero is an error,
+// because it could be either a gap or a crash.
+//
+// A file has one decimal mark, so it is read once with each. The reading that gets further is the right one, and if it
+// fails too, its error names the faulty row.
 func (r *recording) parsePrices() error {
+	first := slices.IndexFunc(r.rows, func(row *row) bool { return !noPrice.MatchString(row.priceText) })
+	r.rows = r.rows[max(first, 0):]
 	prices, err := r.readPrices(input.Point)
 	byComma, commaErr := r.readPrices(input.Comma)
 	switch {

@@ -55,7 +55,9 @@ func Read(file io.Reader, pair price.Pair) ([]price.Price, error) {
 		return nil, err
 	}
 	r := &recording{pair: pair, separator: table.Separator, rows: rows}
-	steps := []func() error{r.dropUntimedRows, r.selectPair, r.rejectSplitPrices, r.parsePrices, r.orderByTime}
+	steps := []func() error{
+		r.dropUntimedRows, r.selectPair, r.rejectSplitPrices, r.orderByTime, r.parsePrices, r.rejectMixedPairs,
+	}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return nil, err

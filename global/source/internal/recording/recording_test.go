@@ -85,6 +85,15 @@ func TestReadSortsRowsByTime(t *testing.T) {
 	)
 }
 
+func TestReadSkipsTheTimeBeforeTheFirstPrice(t *testing.T) {
+	t.Parallel()
+	expect(t, "5 6",
+		"Date(UTC),UnixTimeStamp,Value\n3/1/2026,1772323200,0.00\n3/2/2026,1772409600,5\n3/3/2026,1772496000,6",
+		"time,close\n@4,6\n@3,5\n@2,$0\n@1,",
+		"time;close\n@3;5,0\n@1;0,00\n@4;6,0\n@2;0E-18",
+	)
+}
+
 func TestReadInfersTheDecimalMark(t *testing.T) {
 	t.Parallel()
 	expect(t, "2100 2100.5",
@@ -105,7 +114,11 @@ func TestReadRejectsMalformedOrAmbiguousFiles(t *testing.T) {
 		{`[{"time":1,"close":5}]`, "want CSV"},
 		{"time,close (EUR),close (GBP)\n@1,5,6", `several columns are named "close"`},
 		{"time,close\n@1,5\n@2,NaN", `line 3: price "NaN"`},
-		{"time,close\n@1,5\n6", `line 3: price ""`},
+		{"time,close\n@1,5\n@2", `line 3: price ""`},
+		{"time,close\n@1,0\n@2,5\n@3,0.00\n@4,6", `line 4: price "0.00"`},
+		{"time,close\n@3,0\n@2,5\n@1,0", `line 2: price "0"`},
+		{"time,close\n@1,5\n@2,\n@3,6", `line 3: price ""`},
+		{"time,close\n@1,0\n@2,0.00", `line 2: price "0"`},
 		{"time,close\n@1,-5", `line 2: price "-5"`},
 		{"time,close\n@1,5\n,6\n@3,7", `line 3: malformed: "" is not a time`},
 		{"time,close\n@1,5" + strings.Repeat("\n,6", 6), `line 3: malformed: "" is not a time`},
