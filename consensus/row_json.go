@@ -97,8 +97,8 @@ func explainField(err error) error {
 }
 
 // CheckJSON rejects JSON that is valid but that parsers could interpret differently (rule 8.1): duplicate
-// keys, keys with characters other than a-z, 0-9 and _, numbers that do not round-trip through a float64, and
-// strings that contain NUL or invalid Unicode.
+// keys, keys with characters other than a-z, 0-9 and _, numbers that are not prices and do not round-trip through a
+// float64, and strings that contain NUL or invalid Unicode.
 func CheckJSON(b []byte) error {
 	d, _ := decoders.Get().(*jsontext.Decoder)
 	defer decoders.Put(d)
@@ -148,9 +148,11 @@ func checkToken(d *jsontext.Decoder) error {
 
 func isBadInKey(c byte) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '_' }
 
+// checkNumber accepts any price, because Postgres writes one as a number. A float64 is within 2^-53 of its value.
 func checkNumber(number string) error {
+	_, err := price.ParseExact(trimZeros(number))
 	rounded, _ := strconv.ParseFloat(number, 64)
-	if strconv.FormatFloat(rounded, 'f', -1, 64) != trimZeros(number) {
+	if err != nil && strconv.FormatFloat(rounded, 'f', -1, 64) != trimZeros(number) {
 		return fmt.Errorf("JSON parsers may round the number %.60s; write it as a string", number)
 	}
 	return nil

@@ -106,7 +106,7 @@ func checkValue(d *json.Decoder) error {
 		}
 	case json.Number:
 		rounded, _ := t.Float64()
-		if strconv.FormatFloat(rounded, 'f', -1, 64) != trimZeros(t.String()) {
+		if _, err := price.ParseExact(trimZeros(t.String())); err != nil && strconv.FormatFloat(rounded, 'f', -1, 64) != trimZeros(t.String()) {
 			return fmt.Errorf("JSON parsers may round the number %.60s; write it as a string", t)
 		}
 	}

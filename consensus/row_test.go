@@ -124,13 +124,14 @@ func rowTexts(t testing.TB) map[string]bool {
 		{`"signer"`, `"weight": 2, "signer"`, false},
 		{`"signer"`, `"Signer"`, false},
 		// A float has 53 bits of precision, and a Price has 18 decimals.
-		{`"97511.99"`, `97511.990000000000000001`, false},
+		{`"97511.99"`, `97511.990000000000000001`, true},
+		{`"97511.99"`, `97511.9900000000000000001`, false},
 		{`"97511.99"`, `9751199e-2`, false},
 		{`"97511.99"`, `"97511.9899999999999999999999"`, false},
 		{`"97511.99"`, `"097511.99"`, false},
 		{`"97511.99"`, `"much"`, false},
 		{`"97511.99"`, `"97511\u002e99"`, false},
-		{`"network"`, `"comment": 9007199254740993, "network"`, false},
+		{`"network"`, `"comment": 100000000000000000001, "network"`, false},
 		// Parsers replace or reject invalid Unicode.
 		{`"network"`, `"comment": "` + "\xff" + `", "network"`, false},
 		{`"network"`, `"comment": "\ud800", "network"`, false},

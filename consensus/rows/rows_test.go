@@ -43,13 +43,20 @@ func TestLossyExportsFailWithAHint(t *testing.T) {
 		"pandas-local.csv":     "or the time zone",
 		"pandas-values.json":   "orient='records'",
 		"psql-german.csv":      "PGDATESTYLE=ISO",
-		"psql-row.json":        "JSON parsers may round the number",
 		"sqlite3-noheader.txt": "-header",
 	} {
 		valid, faults := verify(fixture(t, "changed/"+name))
 		if len(valid) > 0 || !strings.Contains(faults, want) {
 			t.Errorf("%s: got %d valid rows, want none and %q in:\n%s", name, len(valid), want, faults)
 		}
+	}
+}
+
+func TestPostgresJSONKeepsEveryDigit(t *testing.T) {
+	t.Parallel()
+	valid, faults := verify(fixture(t, "psql-long-price.json"))
+	if len(valid) != 2 || faults != "" || valid[0].Price.String() != "3271.123456789012345678" {
+		t.Errorf("got rows %v and errors %q, want two with the price 3271.123456789012345678", valid, faults)
 	}
 }
 
@@ -88,7 +95,8 @@ func TestReadAcceptsOnlyUnambiguousJSON(t *testing.T) {
 		"capital name":             {with(`"PRICE":1`), 0, "contains characters other than"},
 		"thousands":                {priced(`"3,271.125"`), 0, "needs a plain number"},
 		"19 decimals":              {priced(`"3271.1250000000000000001"`), 0, "18 decimals"},
-		"long exponent":            {priced("3.27112500000000000001e3"), 0, "JSON parsers may round"},
+		"long exponent":            {priced("3.2711250000000000000001e3"), 0, "JSON parsers may round"},
+		"the same as a float":      {priced("3271.125000000000000001"), 0, "forged"},
 		"day first":                {replace(row, "2026-11-27T", "27.11.2026 "), 0, "needs the format"},
 		"date without dashes":      {replace(row, `"2026-11-27T18:30:05.000Z"`, "20261127183005"), 0, "Unix timestamp"},
 		"in sign_data":             {replace(row, `{"signer"`, `{"price":1,"signer"`), 0, "unknown field"},
