@@ -53,7 +53,9 @@ func TestVerifyAppliesTheQuorumOfEachRound(t *testing.T) {
 	expect(t, 0, "1 ok, 0 failed (quorum 4)\n", "", jsonOf(t, rows[1]), "verify", "--signers", file)
 	expect(t, 0, `"quorum":3,"quorums":[3,4]}`, "", all, "verify", "--signers", file, "--json")
 	expect(t, exitFailure, `"quorum":3,"quorums":[3]}`, "", "{}", "verify", "--signers", file, "--json")
-	expect(t, 0, "3 ok", "ignoring --quorum 4", all, "verify", "--signers", file, "--quorum", "4")
+	expect(t, exitFailure, "1 ok, 2 failed (quorum 4)", "", all, "verify", "--signers", file, "--quorum", "4")
+	expect(t, exitUsage, "", "--quorum 4…remove the flag", all, "mirror", "--from", "-", "--signers", file, "--quorum", "4",
+		"--network", "acme", "--database", "sqlite:"+filepath.Join(t.TempDir(), "m.db"))
 
 	const reason = "3 …members…4 …2026-11-27 18:32:00Z…roster…out of date…\nnetwork acme: 1 checked, 0 ok, 1 failed (quorum 4)"
 	expect(t, exitFailure, reason, "", jsonOf(t, rows[2]), "verify", "--signers", writeRosterText(t, outdated))

@@ -25,10 +25,13 @@ const (
 // then 3, and a roster that ever has more than four members fails with [ErrNoQuorum].
 func Parse(in io.Reader, quorum int) (*Roster, error) {
 	var p parser
-	if err := p.read(in, func(line) {}); err != nil {
+	isGenerated := false
+	visit := func(l line) { isGenerated = isGenerated || strings.HasPrefix(l.comment, generatedComment) }
+	if err := p.read(in, visit); err != nil {
 		return nil, err
 	}
 	r := newRoster(p.members, p.quorums, cmp.Or(quorum, DefaultQuorum))
+	r.isGenerated = isGenerated
 	if quorum == 0 && len(p.quorums) == 0 {
 		if err := CheckDefaultQuorum(r.mostMembers()); err != nil {
 			return nil, fmt.Errorf("%w: state the network's quorum, for example in a quorum= line", err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // MaxQuorum is the largest quorum, and so the maximum number of signatures in a certificate.
@@ -37,6 +38,40 @@ func (r *Roster) CheckOverride(stated int) error {
 		return nil
 	}
 	return fmt.Errorf("the roster overrides it with a quorum of %d", r.quorums[len(r.quorums)-1].Count)
+}
+
+// AtLeast returns a roster in which no quorum line is below minimum, or r itself if none is.
+func (r *Roster) AtLeast(minimum int) *Roster {
+	raised := slices.Clone(r.quorums)
+	for i := range raised {
+		raised[i].Count = max(raised[i].Count, minimum)
+	}
+	if slices.Equal(raised, r.quorums) {
+		return r
+	}
+	return newRoster(r.MemberLines(), raised, r.fallback)
+}
+
+// generatedComment starts a comment in every roster from 'org new'. Existing rosters contain this exact text.
+const generatedComment = "Edit it with `gossip-price org change`"
+
+// CheckGenerated returns an error if members that were added by hand have outgrown the quorum that 'org new' picked.
+// That is 3 without a line, or a higher one in a single line. 'org change' writes a line, and dates the members it adds.
+func (r *Roster) CheckGenerated() error {
+	first := r.At(time.Time{})
+	members := 0
+	switch {
+	case !r.isGenerated:
+	case len(r.quorums) == 0 && first.Quorum == DefaultQuorum:
+		members = r.mostMembers()
+	case len(r.quorums) == 1 && first.Quorum > DefaultQuorum:
+		members = len(first.Members)
+	}
+	if safe := SafeQuorum(min(members, MaxQuorum)); first.Quorum < safe {
+		return fmt.Errorf("a quorum of %d is unsafe for %d members: give the roster the lines quorum=%[1]d and "+
+			"quorum=%[3]d from=TIME, with a future time", first.Quorum, members, safe)
+	}
+	return nil
 }
 
 // mostMembers returns the size of the largest period.

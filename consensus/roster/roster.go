@@ -113,6 +113,8 @@ type Roster struct {
 	fallback int          // the quorum if no line sets one
 	dates    []time.Time  // the dates of all lines, sorted and unique
 
+	isGenerated bool // by 'org new'
+
 	terms   *lru.Cache[int, Term] // keyed by the number of dates that have passed; at most maxTerms entries
 	periods func() []Period       // computed on first use
 }
@@ -319,5 +321,5 @@ func (r *Roster) Check(now time.Time) error {
 		return fmt.Errorf("%s the quorum is %d, but the roster has %s: add members or lower the quorum%.0w",
 			when, p.Quorum, global.Plural(len(p.Members), "member"), global.ErrQuorum)
 	}
-	return nil
+	return r.CheckGenerated()
 }

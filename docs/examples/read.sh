@@ -3,7 +3,7 @@
 # does not have to be trusted.
 # Usage:   read.sh URL PAIR NETWORK QUORUM ROSTER MAX_AGE
 # Example: read.sh http://127.0.0.1:9000 ETH-USD acme 3 roster.txt 60
-# QUORUM applies if the roster has no quorum lines. A faulty node can replay an old price with valid signatures, so
+# QUORUM is a minimum, which the roster can raise. A faulty node can replay an old price with valid signatures, so
 # set MAX_AGE, in seconds, to a few times the interval between your network's prices.
 set -eu
 url=$1 pair=$2 network=$3 quorum=$4 roster=$5 max_age=${6:?add MAX_AGE, the maximum age of the latest price in seconds}

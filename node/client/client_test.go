@@ -221,18 +221,27 @@ func TestPriceHasOnlySignedFields(t *testing.T) {
 	})
 }
 
-func TestQuorumAppliesOnlyWithoutAQuorumLine(t *testing.T) {
+func TestQuorumIsAMinimum(t *testing.T) {
 	t.Parallel()
 	atTime(t, shared.Now, func(t *testing.T) {
-		for line, want := range map[string]string{"": "quorum", "quorum=3\n": ""} {
+		for _, test := range []struct {
+			quorum     int
+			line, want string
+		}{
+			{4, "", "quorum"},
+			{4, "quorum=3\n", "quorum"},
+			{4, "quorum=4\nquorum=3 from=2020-01-01\n", "quorum"},
+			{3, "quorum=4\n", "quorum"},
+			{3, "quorum=2\n", ""},
+		} {
 			config := sharedConfig()
-			config.Quorum, config.Roster = 4, []byte(line+shared.Roster)
+			config.Quorum, config.Roster = test.quorum, []byte(test.line+shared.Roster)
 			verifier, err := client.NewVerifier(config)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := verifier.Verify(shared.Rounds[0], "ETH-USD"); codeOf(err) != want {
-				t.Errorf("with the line %q: got %v, want the code %q", line, err, want)
+			if _, err := verifier.Verify(shared.Rounds[0], "ETH-USD"); codeOf(err) != test.want {
+				t.Errorf("%+v: got %v", test, err)
 			}
 		}
 	})

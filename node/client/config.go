@@ -22,8 +22,8 @@ type Config struct {
 	// prices. To verify rows of any age, use math.MaxInt64.
 	MaxAge time.Duration
 
-	// Quorum is the number of members that must sign, if the roster has no quorum= line. It is required if the
-	// roster ever has more than four members. Otherwise the default is 3.
+	// Quorum is the least number of members that must sign, even if the roster's quorum is lower. Without a quorum=
+	// line, it is required if the roster ever has more than four members, and otherwise the default is 3.
 	Quorum int
 
 	// ClockSkew is how far a price may be ahead of this machine's clock. The default is 5 seconds.

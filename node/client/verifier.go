@@ -59,7 +59,7 @@ func parseRoster(text []byte, quorum int) (*roster.Roster, error) {
 	members, err := roster.Parse(bytes.NewReader(text), quorum)
 	switch {
 	case err == nil:
-		return members, nil
+		return members.AtLeast(quorum), nil
 	case errors.Is(err, roster.ErrNoQuorum):
 		return nil, errorf(ErrUsage, "%w, or in Config.Quorum", err)
 	case !bytes.ContainsAny(text, "\r\n"): // probably a path

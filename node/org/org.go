@@ -49,7 +49,7 @@ const (
 type Organisation struct {
 	Name      string            `json:"name"`
 	Dir       string            `json:"dir"`
-	Quorum    int               `json:"quorum"`            // GP_MINIMUMSIGNERCOUNT
+	Quorum    int               `json:"quorum"`            // safe for the signers
 	Signers   []signing.Address `json:"signers"`           // GP_SIGNERS, in node order
 	Bootstrap string            `json:"bootstrap_peer_id"` // peer ID of the bootstrap node
 }

@@ -3,6 +3,7 @@ package org_test
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"net/url"
@@ -10,10 +11,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
@@ -68,13 +71,43 @@ func TestNewChoosesByzantineSafeQuorum(t *testing.T) {
 }
 
 // Without a quorum line, readers assume 3 for up to four members, and reject a roster to which someone adds a fifth.
-// A line quorum=3 would make them accept 3 of 5, and would override a higher quorum option.
+// A line quorum=3 would make them accept 3 of 5.
 func TestRosterStatesQuorumUnlessItIsThree(t *testing.T) {
 	t.Parallel()
 	for nodes, want := range map[int][]string{3: nil, 4: nil, 5: {"quorum=4"}, 7: {"quorum=5"}} {
 		text := read(t, newOrg(t, nodes).Dir)["roster.txt"]
 		if got := regexp.MustCompile(`(?m)^quorum=.*`).FindAllString(text, -1); !slices.Equal(got, want) {
 			t.Errorf("%d nodes: got quorum lines %q, want %q", nodes, got, want)
+		}
+	}
+}
+
+// Earlier directories have the quorum in network.env too.
+func TestMembersAddedByHandNeedAQuorum(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		nodes         int
+		setting, line string
+		want          string // in the error, or empty for none
+	}{
+		{4, "", "", "7 members…safe quorum is 5"},
+		{4, "3", "", "3…7 members…quorum=5 from="},
+		{5, "", "", "4…8 members…quorum=6 from="},
+		{4, "5", "", ""},
+		{4, "3", "quorum=3\n", ""},
+		{4, "3", "quorum=3\nquorum=5 from=2026-12-24T12:00:00Z\n", ""},
+		{5, "", "quorum=6 from=2026-12-24T12:00:00Z\n", ""},
+	} {
+		dir := newOrg(t, test.nodes).Dir
+		write(t, dir, "roster.txt", read(t, dir)["roster.txt"]+fmt.Sprintf("0x%040d\n0x%040d\n0x%040d\n", 1, 2, 3)+test.line)
+		settings, err := org.ReadSettings(dir)
+		if err != nil || settings["GP_MINIMUMSIGNERCOUNT"] != "" {
+			t.Fatalf("got the settings %v (error: %v), want no quorum", settings, err)
+		}
+		quorum, _ := strconv.Atoi(test.setting)
+		_, err = roster.Open(settings["GP_SIGNERS"], quorum, morning())
+		if (err == nil) != (test.want == "") || err != nil && !message.Mentions(err.Error(), test.want) {
+			t.Errorf("%+v: got the error %v", test, err)
 		}
 	}
 }
@@ -336,7 +369,7 @@ func secretsOf(t *testing.T, files map[string]string) (found []string) {
 func TestReadNetworkRejectsAQuorumThatTheRosterOverrides(t *testing.T) {
 	t.Parallel()
 	dir := newOrg(t, 5).Dir
-	replace(t, dir, "network.env", "GP_MINIMUMSIGNERCOUNT=4", "GP_MINIMUMSIGNERCOUNT=5")
+	replace(t, dir, "network.env", "GP_PAIRS=", "GP_MINIMUMSIGNERCOUNT=5\nGP_PAIRS=")
 	const want = "GP_MINIMUMSIGNERCOUNT=5…quorum of 4…org change --quorum 5"
 	if _, err := org.ReadNetwork(dir, morning()); err == nil || !message.Mentions(err.Error(), want) {
 		t.Errorf("ReadNetwork = %v, want an error that mentions %s", err, want)

@@ -52,7 +52,7 @@ func newNetwork(t *testing.T, shared services, size int, f fault) *network {
 	c := cluster.NewDirect(t, shared.program, o.key("bootstrap"))
 	c.Settings = append(c.Settings,
 		"GP_DATABASEURL="+role,
-		"GP_MINIMUMSIGNERCOUNT="+o.setting("network.env", "GP_MINIMUMSIGNERCOUNT"),
+		"GP_MINIMUMSIGNERCOUNT=", // as in network.env
 		"GP_PAIRS="+strings.Join(pairs(), ","),
 		"GP_PRICEURL="+shared.priceURL,
 		"GP_SOURCES=coinbase",

@@ -48,7 +48,6 @@ spec:
             - --from=http://prices:9000 # for a network that others run, repeat this flag for three operators' nodes
             - --signers=/etc/gossip-price/roster.txt
             - --network=$(GP_NETWORK)
-            - --quorum=$(GP_MINIMUMSIGNERCOUNT)
           envFrom:
             - configMapRef: {name: network}
             - secretRef: {name: mirror1}

@@ -83,7 +83,7 @@ export function parseRoster(text: string, statedQuorum: number | undefined): Ros
       const quorum = Number(words[0].slice('quorum='.length))
       if (quorum > MAX_SIGNERS || dates.until) reject(`write a quorum from 1 to ${MAX_SIGNERS}, without until=`)
       if (quorums.has(from)) reject('another line sets the quorum for the same time: remove one')
-      quorums.set(from, quorum)
+      quorums.set(from, Math.max(quorum, statedQuorum ?? 0))
       continue
     }
     for (const word of words) {

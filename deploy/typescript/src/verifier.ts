@@ -9,7 +9,7 @@ export interface VerifierOptions {
   network: string
   /** The contents of roster.txt. Get it from the operators, never from the node that you are checking. */
   roster: string
-  /** The quorum if the roster has no `quorum=` line. It is required with more than four members, and otherwise 3. */
+  /** The least number of members that must sign. Default: the roster's quorum, or 3 for up to four members. */
   quorum?: number
   /** How far a price may be ahead of this machine's clock. Default: 5,000. */
   clockSkewMs?: number

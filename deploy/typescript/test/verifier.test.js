@@ -32,10 +32,12 @@ test('the vectors yield exact prices and only signed fields', () => {
   })
 })
 
-test('the quorum option applies only without a quorum line', () => {
+test('the quorum option is a minimum', () => {
   const verify = (roster) => new Verifier({ network, roster, quorum: 4 }).verify(vectors.rows[1], 'ETH-USD', fresh)
   assert.throws(() => verify(roster), { code: 'quorum' })
-  verify(`quorum=3\n${roster}`)
+  assert.throws(() => verify(`quorum=3\n${roster}`), { code: 'quorum' })
+  assert.throws(() => verify(`quorum=4\nquorum=3 from=2020-01-01T00:00:00Z\n${roster}`), { code: 'quorum' })
+  new Verifier({ network, roster: `quorum=2\n${roster}`, quorum: 3 }).verify(vectors.rows[1], 'ETH-USD', fresh)
 })
 
 test('a large roster needs a quorum, and the error names the safe one', () => {

@@ -1,12 +1,12 @@
 // Checks prices by their signatures, a row a line on standard input, and prints those that hold.
 // usage: node check.mjs NETWORK QUORUM ROSTER|ADDRESS.. < rows.jsonl
-// QUORUM is not used if the roster has quorum lines.
+// QUORUM is a minimum, which the roster's quorum lines can raise.
 import { createInterface } from 'node:readline'
 import { TypedDataEncoder, concat, id, keccak256, parseUnits, recoverAddress } from 'ethers'
 import { readRoster } from './roster.mjs'
 
-const [network, defaultQuorum, ...signersOrPath] = process.argv.slice(2)
-const termAt = readRoster(signersOrPath, Number(defaultQuorum))
+const [network, minimum, ...signersOrPath] = process.argv.slice(2)
+const termAt = readRoster(signersOrPath, Number(minimum))
 const domain = { name: 'gossip-price', version: '2', salt: id(network) }
 const Price = [
   { name: 'pair', type: 'string' }, { name: 'price', type: 'uint256' }, { name: 'round', type: 'uint64' },

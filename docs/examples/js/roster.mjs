@@ -4,7 +4,7 @@ import { getAddress, isAddress } from 'ethers'
 
 // readRoster takes addresses, or the path of a roster. It returns a function from the start of a round, in
 // milliseconds, to its members and quorum. It throws at any word that it does not know.
-export function readRoster(args, defaultQuorum) {
+export function readRoster(args, minimum) {
   const isPath = args.length === 1 && !/^0x|^[0-9a-f]{40,}$/i.test(args[0])
   const texts = isPath ? readFileSync(args[0], 'utf8').split(/\r\n?|\n/) : args.map(checkArgument)
   const lines = texts.flatMap((text, i) => parseLine(text, i + 1))
@@ -24,7 +24,7 @@ export function readRoster(args, defaultQuorum) {
     const counts = (line) => line.from <= start && start < line.until
     return {
       members: new Set(members.filter(counts).map((line) => line.address)),
-      quorum: quorums.findLast(counts)?.quorum ?? defaultQuorum,
+      quorum: Math.max(quorums.findLast(counts)?.quorum ?? 0, minimum),
     }
   }
 }

@@ -16,7 +16,7 @@ import (
 func QuorumFlag(f *pflag.FlagSet, value *int) {
 	parse := func(text string) (int, error) { return input.Int(text, 1, roster.MaxQuorum) }
 	f.Var(parsedFlag[int]{value, "int", parse}, "quorum",
-		"require `N` trusted signatures, unless the roster has a quorum= line (default 3, for up to four members)")
+		"require at least `N` trusted signatures (default: the roster's quorum, or 3 for up to four members)")
 }
 
 // ReadSigners reads a comma-separated list of addresses or a roster file. Unlike roster.Open, it accepts a
@@ -41,10 +41,11 @@ func SignersError(err error) error {
 	return fmt.Errorf("--signers: %w", err)
 }
 
-// CheckQuorumFlag returns an error if the roster would require fewer signatures than --quorum asks for.
+// CheckQuorumFlag returns an error if the roster would require fewer signatures than --quorum asks for, or if
+// its members have outgrown a quorum that nobody chose.
 func CheckQuorumFlag(signers *roster.Roster, quorum int) error {
 	if err := signers.CheckOverride(quorum); err != nil {
 		return fmt.Errorf("--quorum %d: %w: remove the flag, or raise the quorum in your copy of the roster", quorum, err)
 	}
-	return nil
+	return signers.CheckGenerated()
 }

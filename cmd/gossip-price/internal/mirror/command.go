@@ -105,7 +105,11 @@ func (f *flags) run(ctx context.Context, env *cli.Env, set *pflag.FlagSet) error
 	if err != nil {
 		return err
 	}
+	f.quorum = cmp.Or(f.quorum, cfg.StatedQuorum())
 	o, err := f.parse(&cfg, url)
+	if err == nil && set.Changed("quorum") && o.Roster.Current().AtLeast(f.quorum) != o.Roster.Current() {
+		err = fmt.Errorf("--quorum %d: the roster has a lower quorum for some rounds: remove the flag", f.quorum)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}

@@ -20,7 +20,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/audit"
-	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 )
@@ -143,9 +142,8 @@ func runVerify(env *cli.Env, c *cobra.Command, flags *verifyFlags, args []string
 	if err := cli.CheckQuorumFlag(signers, flags.quorum); err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
-	differs := func(q roster.QuorumLine) bool { return q.Count != flags.quorum }
-	if c.Flags().Changed("quorum") && slices.ContainsFunc(signers.QuorumLines(), differs) {
-		fmt.Fprintf(env.Stderr, "ignoring --quorum %d: the roster sets the quorum for each round\n", flags.quorum)
+	if c.Flags().Changed("quorum") { // a directory's setting is only the first quorum
+		signers = signers.AtLeast(flags.quorum)
 	}
 	flags.Signers = signers
 	if len(args) == 0 || args[0] == "-" {
