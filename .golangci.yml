@@ -125,7 +125,7 @@ linters:
           list-mode: lax
           deny: *others
           allow: [
-            *global, *price, *input, *engine, *roster, *signing, *wire, *evmrpc,
+            *global, *price, *input, *transport, *engine, *roster, *signing, *wire, *evmrpc,
             &migrations github.com/gossip-price/gossip-price/migrations,
           ]
         store:
@@ -149,7 +149,7 @@ linters:
           list-mode: lax
           deny: *others
           allow: [
-            *global, *price, *input, *engine, *roster, *signing, *wire, *source,
+            *global, *price, *input, *transport, *engine, *roster, *signing, *wire, *source,
             &config github.com/gossip-price/gossip-price/global/config,
             &helpers github.com/gossip-price/gossip-price/node/internal,
           ]
@@ -167,7 +167,7 @@ linters:
           list-mode: lax
           deny: *others
           allow: [
-            *global, *price, *input, *engine, *roster, *signing, *wire, *gossip, *config, *helpers,
+            *global, *price, *input, *transport, *engine, *roster, *signing, *wire, *gossip, *config, *helpers,
             &key github.com/gossip-price/gossip-price/node/key,
           ]
         repair:

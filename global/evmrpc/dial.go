@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/global/input"
@@ -27,7 +28,12 @@ func Dial(url string, timeout time.Duration) (Connection, error) {
 	if _, err := input.HTTPURL(url); err != nil {
 		return nil, err
 	}
-	return Over(newHTTPClient(timeout), url), nil
+	return Over(newHTTPClient(timeout, MayHaveKey(url)), url), nil
+}
+
+// MayHaveKey reports whether a URL has a path or a query, which is where providers put an API key of any form.
+func MayHaveKey(url string) bool {
+	return strings.Count(strings.TrimRight(url, "/"), "/") > len("//") || strings.Contains(url, "?")
 }
 
 // Over returns a connection that sends its requests to url through client.
@@ -49,13 +55,13 @@ func Over(client *http.Client, url string) Connection {
 	})
 }
 
-func newHTTPClient(timeout time.Duration) *http.Client {
+func newHTTPClient(timeout time.Duration, hasSecret bool) *http.Client {
 	next := http.DefaultTransport
 	if standard, ok := next.(*http.Transport); ok {
 		own := standard.Clone()
 		own.MaxIdleConns = maxIdleConnections
 		own.MaxIdleConnsPerHost = maxIdleConnections
-		next = transport.Renewing(own, connectionLifetime)
+		next = transport.Renewing(transport.Guard(own, hasSecret), connectionLifetime)
 	}
 	return &http.Client{Timeout: timeout, Transport: boundedTransport{next}}
 }

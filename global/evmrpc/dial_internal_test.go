@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"github.com/gossip-price/gossip-price/global/transport"
 )
 
 // A wrong URL could return a response that doesn't fit in memory.
@@ -19,7 +21,7 @@ func TestRPCResponseSizeIsLimited(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	response, err := newHTTPClient(0).Do(request)
+	response, err := newHTTPClient(0, false).Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +40,7 @@ func TestRPCReconnectsAfterFailure(t *testing.T) {
 		w.WriteHeader(http.StatusBadGateway)
 	}))
 	t.Cleanup(server.Close)
-	client := newHTTPClient(0)
+	client := newHTTPClient(0, false)
 	connections := map[string]bool{}
 	for range 3 {
 		request, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL, http.NoBody)
@@ -51,5 +53,24 @@ func TestRPCReconnectsAfterFailure(t *testing.T) {
 	}
 	if len(connections) != 3 {
 		t.Errorf("3 failed requests used %d connections, want 3", len(connections))
+	}
+}
+
+// The address is checked first, so the test opens no connection.
+func TestKeyIsNotSentInPlainTextToAPublicAddress(t *testing.T) {
+	t.Parallel()
+	redirect := httptest.NewServer(http.RedirectHandler("http://192.0.2.7/key", http.StatusTemporaryRedirect))
+	defer redirect.Close()
+	for _, url := range []string{"http://192.0.2.7/v2/key", "http://192.0.2.7?k=1", "http://u:p@192.0.2.7", redirect.URL + "/key"} {
+		connection, err := Dial(url, 0)
+		if err == nil {
+			err = connection.CallContext(t.Context(), new(string), "eth_chainId")
+		}
+		if !errors.Is(err, transport.ErrPlainText) {
+			t.Errorf("%s: got %v, want %v", url, err, transport.ErrPlainText)
+		}
+	}
+	if url := "http://192.0.2.7:8545/"; MayHaveKey(url) {
+		t.Errorf("MayHaveKey(%s) = true, want false", url)
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/source/internal/rules"
+	"github.com/gossip-price/gossip-price/global/transport"
 )
 
 // A custom source's URL, headers and body may contain secrets, and a server may echo them in any encoding. So
@@ -157,6 +158,9 @@ func setHeaders(r *http.Request, header http.Header) {
 func withoutSecrets(err error) error {
 	if authority, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return authority
+	}
+	if errors.Is(err, transport.ErrPlainText) {
+		return transport.ErrPlainText
 	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return errno

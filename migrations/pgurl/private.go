@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/netip"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/gossip-price/gossip-price/global/transport"
 )
 
 var errOptionalTLS = errors.New("the address is public, and anyone on the way to it could read the password; " +
@@ -22,7 +22,7 @@ func keepOptionalTLSPrivate(c *pgconn.Config) {
 	}
 	dial := c.DialFunc
 	c.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
-		if network != "unix" && !isPrivate(address) {
+		if network != "unix" && !transport.IsPrivate(address) {
 			return nil, errOptionalTLS
 		}
 		return dial(ctx, network, address)
@@ -36,14 +36,4 @@ func isTLSOptional(c *pgconn.Config) bool {
 		usesTLS := func(other *pgconn.FallbackConfig) bool { return other.Host == plain.Host && other.TLSConfig != nil }
 		return plain.TLSConfig == nil && slices.ContainsFunc(attempts, usesTLS)
 	})
-}
-
-// isPrivate reports whether IP:PORT is on this machine or in a private network.
-func isPrivate(address string) bool {
-	parsed, err := netip.ParseAddrPort(address)
-	if err != nil {
-		return false
-	}
-	ip, err := manet.FromIP(parsed.Addr().AsSlice())
-	return err == nil && (manet.IsPrivateAddr(ip) || manet.IsIPUnspecified(ip))
 }

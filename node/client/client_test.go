@@ -281,3 +281,18 @@ func TestSettlingEndsIfTheFinalPriceIsTooOld(t *testing.T) {
 		}
 	})
 }
+
+// The address is checked first, so the test opens no connection.
+func TestCredentialsAreNotSentInPlainTextToAPublicAddress(t *testing.T) {
+	t.Parallel()
+	for url, header := range map[string]http.Header{"http://app:hunter2@192.0.2.7": nil, "http://192.0.2.7": {"X-Gate": {"hunter2"}}} {
+		for _, via := range []*http.Client{nil, {}, {Transport: &http.Transport{}}} {
+			config := sharedConfig()
+			config.Header, config.HTTPClient = header, via
+			_, err := must(client.New(url, config)).Latest(t.Context(), "ETH-USD")
+			if err == nil || !message.Mentions(err.Error(), "plain text…PLAINTEXT_HOSTS") {
+				t.Errorf("%s with %+v: got %v, want an error about plain text", url, via, err)
+			}
+		}
+	}
+}

@@ -38,7 +38,8 @@ type Config struct {
 	//
 	// If HTTPClient is nil, each request opens a new connection, and HTTPS_PROXY is the fallback for an https node
 	// that can't be reached directly. To reuse connections, set HTTPClient to
-	// &http.Client{Transport: &http.Transport{}}, which uses no proxy.
+	// &http.Client{Transport: &http.Transport{}}, which uses no proxy. A transport with its own dialer or type isn't
+	// kept from sending Header over a public network in plain text.
 	HTTPClient *http.Client
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
+	"github.com/gossip-price/gossip-price/global/transport"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/fetch"
@@ -230,8 +231,8 @@ func (e *examination) checkClock(ctx context.Context) []health.Check {
 	if err != nil {
 		return notTried("clock", "GP_PRICEURL is not a URL")
 	}
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
-	response, err := transport.RoundTrip(request) // RoundTrip doesn't follow redirects
+	guarded := transport.Guard(&http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}, false)
+	response, err := guarded.RoundTrip(request) // RoundTrip doesn't follow redirects
 	if err != nil {
 		return notTried("clock", "the price source is unreachable")
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math/big"
+	"net/http"
 	"slices"
 	"time"
 
@@ -18,12 +19,15 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient/simulated"
 	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/params"
+	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/evmrpc"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/global/transport"
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
@@ -138,11 +142,13 @@ func fetchPrice(ctx context.Context, url string, wanted price.Pair) (storedPrice
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	chain, err := ethclient.DialContext(ctx, url)
+	guarded := transport.Guard(&http.Transport{Proxy: http.ProxyFromEnvironment}, evmrpc.MayHaveKey(url))
+	connection, err := rpc.DialOptions(ctx, url, rpc.WithHTTPClient(&http.Client{Transport: guarded}))
 	if err != nil {
 		return storedPrice{}, fmt.Errorf("connect to the chain: %w", err)
 	}
-	defer chain.Close()
+	defer guarded.CloseIdleConnections()
+	chain := ethclient.NewClient(connection)
 	var stored storedPrice
 	contract := bind.NewBoundContract(contractAddress(), compiled.ABI, chain, chain, chain)
 	err = contract.Call(&bind.CallOpts{Context: ctx}, &[]any{&stored}, "latest", string(wanted))

@@ -18,6 +18,8 @@ export interface ClientOptions extends VerifierOptions {
   timeoutMs?: number
   /** Sent with every request, such as `Authorization` for a proxy. */
   headers?: Readonly<Record<string, string>>
+  /** Send the headers to an `http://` URL even if its address is public. */
+  allowPlainText?: boolean
 }
 
 export interface FetchOptions extends AgeOptions {
@@ -44,9 +46,9 @@ export class Client {
   readonly #node: Endpoint
   readonly #checker: RowChecker
 
-  constructor({ url, timeoutMs = 10_000, headers = {}, ...options }: ClientOptions) {
+  constructor({ url, timeoutMs = 10_000, headers = {}, allowPlainText = false, ...options }: ClientOptions) {
     checkDelays({ timeoutMs })
-    this.#node = { url: parseURL(url), headers: parseHeaders(headers), timeoutMs }
+    this.#node = { url: parseURL(url), headers: parseHeaders(headers), allowPlainText, timeoutMs }
     this.#checker = new RowChecker(options)
   }
 

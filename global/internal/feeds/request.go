@@ -3,6 +3,7 @@ package feeds
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"regexp"
@@ -12,7 +13,9 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/gossip-price/gossip-price/global/evmrpc"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/transport"
 )
 
 // Request is what to send to a custom source. It may contain secrets, and URL and Body may contain placeholders.
@@ -34,6 +37,13 @@ func (s *Source) Request() (Request, error) {
 		err = cmp.Or(err, headerErr)
 	}
 	return r, cmp.Or(urlErr, err)
+}
+
+// HasSecret reports whether the source's requests have a secret that their URL and headers may not give away: a variable,
+// a credential in the body, or the path of an RPC. It is false for a nil Source.
+func (s *Source) HasSecret() bool {
+	return s != nil && (secret.MatchString(fmt.Sprint(s.template)) || transport.LooksSecret(s.template.Body) ||
+		s.kind != apiSource && evmrpc.MayHaveKey(s.template.URL))
 }
 
 // origin matches the part of a URL before its path.

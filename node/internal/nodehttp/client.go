@@ -21,6 +21,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/gossip-price/gossip-price/global/transport"
 )
 
 const (
@@ -61,11 +63,17 @@ func New(baseURL string, header http.Header, via *http.Client) Client {
 	base.User = nil
 	c.URL, c.secrets = strings.TrimRight(base.String(), "/"), secretsOf(c.Header, password)
 	c.Header.Set("User-Agent", cmp.Or(c.Header.Get("User-Agent"), "gossip-price-go"))
+	hasSecret := len(c.Header) > 1 // any but User-Agent
 
 	if via != nil {
 		c.HTTP = *via
+		// A dialer of the caller's own may use a tunnel, so its address says nothing.
+		t, isStandard := cmp.Or(via.Transport, http.DefaultTransport).(*http.Transport)
+		if isStandard && (t == http.DefaultTransport || t.DialContext == nil) && hasSecret && base.Scheme == "http" {
+			c.HTTP.Transport = transport.Guard(t.Clone(), true)
+		}
 	} else {
-		c.HTTP.Transport, c.ownsTransport = newTransport(base, http.ProxyFromEnvironment), true
+		c.HTTP.Transport, c.ownsTransport = newTransport(base, hasSecret, http.ProxyFromEnvironment), true
 	}
 	if c.HTTP.Timeout <= 0 {
 		c.HTTP.Timeout = defaultTimeout

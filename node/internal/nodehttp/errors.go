@@ -16,6 +16,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/transport"
 )
 
 // ErrMalformed is wrapped by the error for a response that has the expected status, but that no node would send.
@@ -112,6 +113,8 @@ func (c Client) explain(err error) error {
 		err = wrapper.Err // the message already includes the URL
 	}
 	switch {
+	case errors.Is(err, transport.ErrPlainText):
+		return fmt.Errorf("cannot use the node at %s: %w", c.URL, transport.ErrPlainText)
 	case isMissingPort(c.URL):
 		return fmt.Errorf("cannot reach a node at %s: %w; the URL has no port (nodes use 9000 by default)", c.URL, err)
 	case errors.Is(err, syscall.ECONNREFUSED):

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/transport"
 )
 
 const (
@@ -22,12 +23,12 @@ const (
 
 // newTransport returns the transport for a node, which keeps no idle connections. Only an https node is reached
 // through a proxy, because the proxy could read a plain request.
-func newTransport(node *url.URL, findProxy func(*http.Request) (*url.URL, error)) http.RoundTripper {
+func newTransport(node *url.URL, hasSecret bool, findProxy func(*http.Request) (*url.URL, error)) http.RoundTripper {
 	through := func(proxy *url.URL) http.RoundTripper {
-		return &http.Transport{
+		return transport.Guard(&http.Transport{
 			Proxy: http.ProxyURL(proxy), DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10,
 			TLSHandshakeTimeout: handshakeTimeout,
-		}
+		}, hasSecret)
 	}
 	direct := through(nil)
 	if node.Scheme != "https" {

@@ -47,7 +47,7 @@ func TestOnlyAnHTTPSNodeMayUseAProxy(t *testing.T) {
 		proxy      *url.URL
 		wantDirect bool
 	}{{"https", proxy, false}, {"https", nil, true}, {"http", proxy, true}} {
-		transport := newTransport(&url.URL{Scheme: test.scheme, Host: "node.invalid"}, http.ProxyURL(test.proxy))
+		transport := newTransport(&url.URL{Scheme: test.scheme, Host: "node.invalid"}, false, http.ProxyURL(test.proxy))
 		if _, isDirect := transport.(*http.Transport); isDirect != test.wantDirect {
 			t.Errorf("%s with the proxy %v: only the direct route: %t, want %t", test.scheme, test.proxy, isDirect, test.wantDirect)
 		}
@@ -80,7 +80,7 @@ func TestTransportUsesProxyOnlyWithoutDirectRoute(t *testing.T) {
 		var dials, tunnels atomic.Int32
 		proxy, _ := url.Parse(startProxy(t, test.target, &tunnels))
 		name := &url.URL{Scheme: "https", Host: "example.com"} // as in the test server's certificate
-		either, _ := newTransport(name, http.ProxyURL(proxy)).(*eitherRoute)
+		either, _ := newTransport(name, false, http.ProxyURL(proxy)).(*eitherRoute)
 		direct, _ := either.routes[0].(*http.Transport)
 		proxied, _ := either.routes[1].(*http.Transport)
 		direct.TLSClientConfig, proxied.TLSClientConfig = trusting.TLSClientConfig, trusting.TLSClientConfig

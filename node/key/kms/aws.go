@@ -54,7 +54,7 @@ func openAWS(ctx context.Context, id string) (Backend, error) {
 }
 
 func (k *awsKey) configure(ctx context.Context) error {
-	client := awshttp.NewBuildableClient().WithTimeout(httpTimeout).WithTransportOptions(useHTTP1)
+	client := awshttp.NewBuildableClient().WithTimeout(httpTimeout).WithTransportOptions(setUpTransport)
 	cfg, err := config.LoadDefaultConfig(ctx,
 		config.WithRegion(k.region), config.WithLogger(logging.Nop{}), config.WithHTTPClient(client),
 		config.WithEndpointCredentialOptions(func(o *endpointcreds.Options) { o.HTTPClient = client })) // ECS and EKS

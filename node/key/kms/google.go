@@ -58,7 +58,7 @@ func openGoogle(ctx context.Context, name string) (Backend, error) {
 	transport := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSHandshakeTimeout: httpTimeout, IdleConnTimeout: 90 * time.Second,
 	}
-	useHTTP1(transport)
+	setUpTransport(transport)
 	endpoint := cmp.Or(os.Getenv("CLOUDSDK_API_ENDPOINT_OVERRIDES_CLOUDKMS"), "https://cloudkms.googleapis.com")
 	k := &googleKey{
 		url:    strings.TrimSuffix(endpoint, "/") + "/v1/" + name,

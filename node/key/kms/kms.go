@@ -1,5 +1,5 @@
 // Package kms talks to the services that hold a remote key. It may use the network, the cloud SDKs and the signing
-// program, but no other package of this module.
+// program, and of this module only package transport.
 package kms
 
 import (
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/gossip-price/gossip-price/global/transport"
 )
 
 const (
@@ -41,9 +43,10 @@ func Open(ctx context.Context, scheme, target string) (Backend, error) {
 	return nil, fmt.Errorf("unknown key scheme %q: use awskms://, gcpkms:// or command://", scheme)
 }
 
-// useHTTP1 turns HTTP/2 off. An HTTP/1 request that times out closes its connection, whereas HTTP/2 would keep
-// sending requests over a connection that has silently died.
-func useHTTP1(t *http.Transport) {
+// setUpTransport guards the credentials, and turns HTTP/2 off. An HTTP/1 request that times out closes its connection,
+// whereas HTTP/2 would keep sending requests over a connection that has silently died.
+func setUpTransport(t *http.Transport) {
+	transport.Guard(t, true)
 	t.Protocols = new(http.Protocols)
 	t.Protocols.SetHTTP1(true)
 	t.MaxIdleConnsPerHost = 2 // each dead connection costs one failed request

@@ -141,3 +141,15 @@ func TestOpenRejectsInvalidLocations(t *testing.T) {
 		wantError(t, err, c[2])
 	}
 }
+
+// The address is checked first, so the test opens no connection to it.
+func TestCredentialsAreNotSentInPlainTextToAPublicAddress(t *testing.T) {
+	for variable, key := range map[string]*kmstest.Key{
+		"AWS_ENDPOINT_URL_KMS": kmstest.AWS(t), "CLOUDSDK_API_ENDPOINT_OVERRIDES_CLOUDKMS": kmstest.Google(t),
+	} {
+		key.Setenv(t)
+		t.Setenv(variable, "http://192.0.2.7")
+		_, err := open(t, key.Location).PublicKey(t.Context())
+		wantError(t, err, "plain text", "PLAINTEXT_HOSTS")
+	}
+}
