@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
@@ -45,7 +44,8 @@ type Policy struct {
 	// moved by more than this, or when the heartbeat interval has elapsed. If it is 0, every price is signed
 	// in every round.
 	DeviationThreshold uint64
-	// Thresholds overrides DeviationThreshold for some pairs, unless that is 0. Nodes need not agree on it.
+	// Thresholds overrides DeviationThreshold for some pairs, unless that is 0. Nodes need not agree on it. A pair
+	// with a threshold of 0 is signed in every round.
 	Thresholds map[price.Pair]uint64 `json:",omitempty"`
 	// Heartbeat is GP_HEARTBEAT, the heartbeat interval: the age at which a price is due even if it has not
 	// moved. It is unrelated to the [Heartbeat] message.
@@ -73,10 +73,12 @@ func (p *Policy) agreementLimitUnder(limits price.Limits) uint64 {
 	return p.AgreementLimit()
 }
 
-// Threshold returns a pair's deviation threshold, in parts per million. It applies only if DeviationThreshold
-// is set.
+// Threshold returns a pair's deviation threshold, in parts per million, or 0 if the pair is signed in every round.
 func (p *Policy) Threshold(pair price.Pair) uint64 {
-	return cmp.Or(p.Thresholds[pair], p.DeviationThreshold)
+	if own, found := p.Thresholds[pair]; found && p.DeviationThreshold > 0 {
+		return own
+	}
+	return p.DeviationThreshold
 }
 
 // LongestPause returns the longest expected time between the rounds of two consecutive prices, assuming that
@@ -86,6 +88,12 @@ func (p *Policy) LongestPause() time.Duration {
 		return p.maxQuiet() + p.Interval
 	}
 	return p.Interval
+}
+
+// Cadence is how often a network used to sign the pairs that it averages.
+type Cadence struct {
+	Longest time.Duration // the time between two prices, unless there was an outage
+	Until   Round         // when the cadence ended; 0 for the current one
 }
 
 // maxQuiet is the age at which a price is due even if it has not moved.

@@ -66,8 +66,9 @@ func (e *Engine) currentPrice(t *attempt, pair price.Pair, seen []price.Price) (
 }
 
 func (e *Engine) isDue(round Round, pair price.Pair, current price.Price) bool {
-	// Rule 4.6: unless GP_DEVIATIONTHRESHOLD is set, every open pair is due in every round.
-	if e.policy.DeviationThreshold == 0 {
+	// Rule 4.6: an open pair without a threshold is due in every round.
+	threshold := e.policy.Threshold(pair)
+	if threshold == 0 {
 		return true
 	}
 	// Rule 4.6: a pair without a certificate is due.
@@ -80,5 +81,5 @@ func (e *Engine) isDue(round Round, pair price.Pair, current price.Price) bool {
 		return true
 	}
 	// Rule 4.6: a pair is due if its price has moved by more than its threshold since then.
-	return !current.Within(last.Price, e.policy.Threshold(pair))
+	return !current.Within(last.Price, threshold)
 }

@@ -195,6 +195,7 @@ func TestNodeCosignsPricesThatAreNotDue(t *testing.T) {
 func TestPairThresholdOverridesNetworkThreshold(t *testing.T) {
 	t.Parallel()
 	for threshold, c := range map[uint64]struct{ seen, due string }{
+		0:      {"BTC-USD 90000\nETH-USD 3000\n", "[ETH-USD]"},
 		1_000:  {"BTC-USD 90200\nETH-USD 3004\n", "[ETH-USD]"},
 		20_000: {"BTC-USD 91000\nETH-USD 3050\n", "[BTC-USD]"},
 	} {

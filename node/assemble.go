@@ -134,6 +134,7 @@ func (n *Node) addRepair(env environment.Env) {
 		Now:          env.Now,
 		Log:          env.Log,
 		Synced:       n.metrics.CountSync,
+		FoundGap:     n.averages.FoundGap,
 	})
 	n.Gaps = gaps.New(gaps.Config{
 		Policy:      env.Policy,
@@ -188,6 +189,8 @@ func (n *Node) addMonitoring(ctx context.Context, env environment.Env, parts Par
 		Janitor: n.janitor,
 		Writer:  n.Writer,
 		Gaps:    n.Gaps,
+		Loader:  n.loader,
+		Syncer:  n.Syncer,
 	}
 	n.facts.ExcuseStart(ctx)
 	n.monitor = monitor.New(env, n.link, n.members, n.facts.Complete)

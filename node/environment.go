@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
@@ -72,10 +74,21 @@ func Policy(cfg config.Config) consensus.Policy {
 		Limits:             cfg.Feeds.Limits(),
 		ClockSkew:          cfg.ClockSkew,
 		DeviationThreshold: cfg.DeviationThreshold,
-		Thresholds:         cfg.Feeds.Thresholds(),
+		Thresholds:         thresholds(cfg),
 		Heartbeat:          cfg.Heartbeat,
 		Dated:              dated,
 	}
+}
+
+// thresholds returns the pairs' own deviation thresholds. A pair that is averaged is signed in every round, because
+// otherwise nothing would tell an outage from a quiet market.
+func thresholds(cfg config.Config) map[price.Pair]uint64 {
+	own := map[price.Pair]uint64{}
+	maps.Copy(own, cfg.Feeds.Thresholds())
+	for _, average := range cfg.Feeds.Averages(cfg.Pairs) {
+		own[average.Of] = 0
+	}
+	return own
 }
 
 // fallbackRoster gives way to a plain list in Policy.Roster; see Policy.Members.

@@ -96,18 +96,21 @@ func restoreMemory(ctx context.Context, env environment.Env, s stores, registere
 		rosterChanged: make(chan struct{}, 1),
 		members:       others,
 		history:       history.NewWithClock(env.Policy, env.Address(), env.Now),
-		averages:      average.New(env),
 		fetches:       monitor.NewFetches(env),
 	}
 	certificates, newest, err := keep.Restore(ctx, env, s.journal, m.core.Engine, m.history)
 	if err != nil {
 		return memory{}, err
 	}
-	m.restored = newest
 	m.guard = &guard{stores: s, env: env, isNew: newest == 0, stop: func(error) {}}
 	if err := m.guard.open(ctx); err != nil {
 		return memory{}, err
 	}
+	cadences, err := keep.RecordCadence(ctx, env, s.journal, newest)
+	if err != nil {
+		env.Log.Warn("failed to record round length", "err", err) // not fatal, so a node can start on a full disk
+	}
+	m.restored, m.averages = newest, average.New(env, cadences)
 	m.renewal = finality.NewRenewal(m.core.Engine, env.Address(), s.attestations, certificates)
 	m.feed, m.metrics = api.NewFeed(env.Now(), m.Recorded), newMetrics(env, registerer)
 	return m, nil

@@ -11,8 +11,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store/internal/disk"
 )
 
-// The journal's state table is a small key-value store. It holds the history of terms, the known peers, the
-// newest row that the node has seen, and the start that hasn't been followed by a quorum yet.
+// The journal's state table is a small key-value store. It holds the history of terms and cadences, the known peers,
+// the newest row that the node has seen, and the start that hasn't been followed by a quorum yet.
 
 // Era is a Term with the last round that it applied to.
 type Era struct {
@@ -46,6 +46,16 @@ func (j *Journal) Begin(ctx context.Context, now Term, round consensus.Round) (e
 	}
 	earlier = eras[max(0, len(eras)-maxEras):]
 	return earlier, j.saveState(ctx, bulkLimit, "eras", append(earlier, Era{Term: now}))
+}
+
+// Cadences returns the last value passed to SetCadences, or nil.
+func (j *Journal) Cadences(ctx context.Context) ([]consensus.Cadence, error) {
+	return loadState[[]consensus.Cadence](ctx, j, callLimit, "cadences")
+}
+
+// SetCadences saves the last 100 of the node's cadences.
+func (j *Journal) SetCadences(ctx context.Context, list []consensus.Cadence) error {
+	return j.saveState(ctx, callLimit, "cadences", list[max(0, len(list)-maxEras):])
 }
 
 // SavePeers saves the node's known peers. The JSON is opaque to the journal.

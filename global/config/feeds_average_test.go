@@ -36,13 +36,13 @@ func TestAverageMistakesNameTheFix(t *testing.T) {
 
 func TestAverageTakesLimitsAndNeedsNoExchange(t *testing.T) {
 	t.Setenv("HOME", home)
-	c, err := loadFeeds(t, "pairs: {AVG-USD: {average: eth/usd, window: 30 min, min: 1, max: 9, cap: 5, threshold: 1%, tolerance: 1%}}",
+	c, err := loadFeeds(t, "pairs: {AVG-USD: {average: eth/usd, window: 40 min, min: 1, max: 9, cap: 5, threshold: 1%, tolerance: 1%}}",
 		"GP_PAIRS=ETH-USD,AVG-USD")
 	if err != nil {
 		t.Fatal(err)
 	}
 	got := fmt.Sprint(c.Feeds.Averages(c.Pairs), c.Feeds.ExchangeMarkets(c.Pairs, c.Sources), c.Feeds.Thresholds(), c.Warnings())
-	if want := "map[AVG-USD:the 30m average of the signed ETH-USD prices] [ETH-USD] map[AVG-USD:10000] []"; got != want {
+	if want := "map[AVG-USD:the 40m average of the signed ETH-USD prices] [ETH-USD] map[AVG-USD:10000] []"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -50,9 +50,20 @@ func TestAverageTakesLimitsAndNeedsNoExchange(t *testing.T) {
 func TestWindowThatOneMissedRoundEmptiesCausesAWarning(t *testing.T) {
 	t.Setenv("HOME", home)
 	for window, warns := range map[string]bool{"30m": true, "40m": false} {
-		c, err := loadFeeds(t, "pairs: {AVG-USD: {average: ETH-USD, window: "+window+"}}", "GP_PAIRS=ETH-USD,AVG-USD", "GP_DEVIATIONTHRESHOLD=")
+		c, err := loadFeeds(t, "pairs: {AVG-USD: {average: ETH-USD, window: "+window+"}}", "GP_PAIRS=ETH-USD,AVG-USD")
 		if got := fmt.Sprint(c.Warnings()); err != nil || message.Mentions(got, "one missed round…at least 40m") != warns {
 			t.Errorf("%s: got %s (%v), want a warning: %t", window, got, err, warns)
+		}
+	}
+}
+
+// Released feeds files may have such a threshold, so it isn't an error.
+func TestThresholdOfAnAveragedPairCausesAWarning(t *testing.T) {
+	t.Setenv("HOME", home)
+	for pairs, warns := range map[string]bool{"ETH-USD,AVG-USD": true, "ETH-USD": false} {
+		c, err := loadFeeds(t, "pairs: {ETH-USD: {threshold: 1%}, AVG-USD: {average: ETH-USD, window: 1h}}", "GP_PAIRS="+pairs)
+		if got := fmt.Sprint(c.Warnings()); err != nil || message.Mentions(got, "threshold of ETH-USD has no effect…remove it") != warns {
+			t.Errorf("%s: got %s (%v), want a warning: %t", pairs, got, err, warns)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -16,7 +15,12 @@ type Thresholds struct {
 }
 
 // Of returns a pair's threshold, in ppm.
-func (t *Thresholds) Of(pair price.Pair) uint64 { return cmp.Or(t.Pairs[pair], t.Default) }
+func (t *Thresholds) Of(pair price.Pair) uint64 {
+	if own, found := t.Pairs[pair]; found {
+		return own
+	}
+	return t.Default
+}
 
 // MedianThresholds returns the lower median of each threshold in the responses, of which there must be at least one.
 // They aren't signed, and one faulty node must not be able to make a relay pay for every round.

@@ -43,7 +43,7 @@ func TestFetchUsesAttemptOrderAndKeepsEveryQuote(t *testing.T) {
 			return returned
 		})
 		var got []price.Pair
-		fetch := Prices(t.Context(), source, average.New(environment.Env{}), NewOrder(attempt, pairs, nil), time.Now().Add(time.Hour))
+		fetch := Prices(t.Context(), source, average.New(environment.Env{}, nil), NewOrder(attempt, pairs, nil), time.Now().Add(time.Hour))
 		for _, response := range fetch.Responses {
 			got = append(got, response.Pair)
 		}

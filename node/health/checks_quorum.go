@@ -84,10 +84,10 @@ func quorumRules() []Rule {
 		Remedy: "Compare the price with one that you trust. If it is right, raise cap or cap_growth in GP_FEEDS on every node. " +
 			"If it is many times the cap, check that a rate's cap is on its source, and not on the converted pair.",
 	}, {
-		Name:     "averages",
-		Worst:    Warning,
+		Name:     averagesCheck,
+		Worst:    Failing,
 		evaluate: checkAverages,
-		Meaning:  "This node has no price for an average until signed prices cover 75% of its window.",
+		Meaning:  "This node has no price for an average until it has loaded signed prices that cover 75% of the window.",
 		Remedy: "Wait: this is expected after a first start, a halt or an outage. " +
 			"If the coverage doesn't grow, find out why the averaged pair misses rounds.",
 	}, {

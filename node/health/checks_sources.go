@@ -176,6 +176,11 @@ func checkCaps(r *Report) result {
 }
 
 func checkAverages(r *Report) result {
+	if r.Loading {
+		return failing("loading earlier prices from the journal, the database and a peer").withAdvice(
+			"This node may be unable to sign its averages yet.",
+			"Wait before you restart another node. If this persists, check the database.")
+	}
 	var filling []string
 	for _, h := range r.Halts {
 		if h.Filling != nil {

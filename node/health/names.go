@@ -18,6 +18,7 @@ const (
 
 // The names of the checks that only this package looks for.
 const (
+	averagesCheck      = "averages"
 	backlogCheck       = "backlog"
 	duplicateKeyCheck  = "duplicate_key"
 	nodeCheck          = "node"

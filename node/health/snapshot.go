@@ -37,6 +37,7 @@ type Snapshot struct {
 	Sources    []history.SourceState // History.Sources
 	Thin       []price.Quote         // History.Thin
 	Caps       []string              // History.Caps
+	Loading    bool                  // the averages still await the journal, the database, or a first catch-up with a peer
 
 	RosterErr  error    // why the GP_SIGNERS file could not be applied
 	Journal    error    // why the journal can't be written, such as a full or hung disk

@@ -37,6 +37,8 @@ func (r *Report) showsFault(c Check) bool {
 		return false
 	case PriceCheck:
 		return !r.Source.Fetched.IsZero() || r.Source.Err != nil
+	case averagesCheck:
+		return !r.Loading
 	}
 	return true
 }

@@ -33,6 +33,7 @@ func TestNodeIsStartingUntilItHasEvidenceOfFault(t *testing.T) {
 		"outlier":                {outlier, time.Second, unheard, "Degraded", true},
 		"no peer yet":            {healthy, time.Second, func(s *health.Snapshot) { s.Peers = 0 }, "Starting", false},
 		"no fetch yet":           {healthy, time.Second, func(s *health.Snapshot) { s.Source = health.Source{} }, "Starting", false},
+		"windows not loaded yet": {healthy, time.Second, func(s *health.Snapshot) { s.Loading = true }, "Starting", false},
 		"failed fetch": {
 			healthy, time.Second, func(s *health.Snapshot) { s.Source = health.Source{Err: errors.New("refused")} }, "Unhealthy", false,
 		},

@@ -3,6 +3,7 @@ package keep
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -20,6 +21,26 @@ const (
 	pageTimeout, loadRetry = 10 * time.Second, 15 * time.Second
 )
 
+// RecordCadence records the length of a starting node's rounds, and returns its earlier cadences, oldest first, even if
+// it can't write. newest is the newest round in the journal, or 0.
+func RecordCadence(
+	ctx context.Context, env environment.Env, journal *store.Journal, newest consensus.Round,
+) ([]consensus.Cadence, error) {
+	list, err := journal.Cadences(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(list) > 0 && list[len(list)-1].Longest == env.Policy.Interval:
+		return list[:len(list)-1], nil
+	case len(list) == 0: // any certificates are from a release that applied the deviation threshold to averaged pairs
+		list = []consensus.Cadence{{Longest: env.Policy.LongestPause()}}
+	}
+	// The node can't vouch for a cadence beyond the last price that it has from that time.
+	last := &list[len(list)-1]
+	last.Until = min(env.Policy.FirstRoundFrom(env.Now()), newest+consensus.Round(last.Longest/time.Second))
+	return list, journal.SetCadences(ctx, append(list, consensus.Cadence{Longest: env.Policy.Interval}))
+}
+
 // AverageLoader gives the averages of a starting node the prices that were signed before.
 type AverageLoader struct {
 	environment.Env
@@ -27,11 +48,17 @@ type AverageLoader struct {
 	Journal  *store.Journal
 	Prices   store.Lister
 	IsSigned func(*consensus.Row) bool // any member can insert a row, so each must be verified
+
+	isDone atomic.Bool
 }
+
+// IsDone reports whether Run has read both the journal and the database.
+func (l *AverageLoader) IsDone() bool { return l.isDone.Load() }
 
 // Run reads the journal, and then the database for the rounds that are still missing. After a failure, the averages
 // make do with the prices that they have, while Run retries until ctx is canceled.
 func (l *AverageLoader) Run(ctx context.Context) {
+	defer l.isDone.Store(true)
 	defer l.Averages.EndLoading()
 	l.retry(ctx, l.readJournal)
 	for _, base := range l.Averages.Bases() {

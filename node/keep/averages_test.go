@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,7 +78,7 @@ func TestLoaderVerifiesRowsAndWaitsForTheDatabase(t *testing.T) {
 		_, err = prices.Insert(t.Context(), rows)
 		must(err)
 
-		averages := average.New(env)
+		averages := average.New(env, nil)
 		loader := keep.AverageLoader{
 			Env: env, Averages: averages, Journal: journal, Prices: recovering{prices, time.Now().Add(time.Minute)},
 			IsSigned: (&query.Reader{Env: env}).IsSigned,
@@ -94,9 +95,53 @@ func TestLoaderVerifiesRowsAndWaitsForTheDatabase(t *testing.T) {
 		if q := quote(); !errors.Is(q.Err, price.ErrFilling) || q.Average.Covered != 30*time.Minute {
 			t.Errorf("without the database: got %s (%v), want no price and the journal's 30m", q.Price, q.Err)
 		}
+		if loader.IsDone() {
+			t.Error("the loader is done although the database is down")
+		}
 		<-done
+		if !loader.IsDone() {
+			t.Error("the loader isn't done after Run has returned")
+		}
 		if q := quote(); q.Price.String() != "6" || q.Average.Covered != 70*time.Minute {
 			t.Errorf("got %s from %s (%v), want 6 from 70m", q.Price, q.Average.Covered, q.Err)
 		}
 	})
+}
+
+// Each list has the starts of one node. Times are in seconds after noon.
+func TestJournalRemembersEarlierCadences(t *testing.T) {
+	t.Parallel()
+	const noon, never = 1_800_000_000, -1_800_000_000
+	type start struct{ at, interval, newest int64 }
+	was := func(longest, until int64) consensus.Cadence {
+		return consensus.Cadence{Longest: time.Duration(longest) * time.Second, Until: consensus.Round(noon + until)}
+	}
+	for name, c := range map[string]struct {
+		starts []start
+		want   []consensus.Cadence
+	}{
+		"a new journal":      {[]start{{5, 600, never}}, nil},
+		"a restart":          {[]start{{5, 600, never}, {700, 600, 600}}, nil},
+		"shorter rounds":     {[]start{{5, 600, never}, {700, 15, 600}, {900, 15, 885}}, []consensus.Cadence{was(600, 705)}},
+		"after a long stop":  {[]start{{5, 600, never}, {9000, 15, 600}}, []consensus.Cadence{was(600, 1200)}},
+		"two changes":        {[]start{{5, 600, never}, {700, 60, 600}, {910, 5, 900}}, []consensus.Cadence{was(600, 720), was(60, 910)}},
+		"a released journal": {[]start{{5, 60, -1800}, {700, 60, 660}}, []consensus.Cadence{was(3660, 60)}},
+	} {
+		env := environment.Env{Policy: consensus.Policy{DeviationThreshold: 5_000, Heartbeat: time.Hour}}
+		journal, err := store.OpenJournal(t.Context(), filepath.Join(t.TempDir(), "journal.db"), "test", slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []consensus.Cadence
+		for _, s := range c.starts {
+			env.Policy.Interval, env.Now = time.Duration(s.interval)*time.Second, func() time.Time { return time.Unix(noon+s.at, 0) }
+			if got, err = keep.RecordCadence(t.Context(), env, journal, consensus.Round(noon+s.newest)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		got = slices.DeleteFunc(got, func(c consensus.Cadence) bool { return c.Until < noon-24*60*60 }) // no window is that long
+		if err := journal.Close(); err != nil || !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %v (%v), want %v", name, got, err, c.want)
+		}
+	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/keep"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/node/link"
+	"github.com/gossip-price/gossip-price/node/repair/catchup"
 	"github.com/gossip-price/gossip-price/node/repair/gaps"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
@@ -67,6 +68,8 @@ type Node struct {
 	Janitor *keep.Janitor
 	Writer  *writer.Writer
 	Gaps    *gaps.Finder
+	Loader  *keep.AverageLoader
+	Syncer  *catchup.Syncer
 
 	excused atomic.Uint64 // a round; see ExcuseStart
 }
@@ -80,6 +83,7 @@ func (n *Node) Complete(s *health.Snapshot) {
 	s.Own = n.History.Own()
 	s.Source, s.Sources, s.Thin = n.Fetches.result(), n.History.Sources(), n.History.Thin()
 	s.Caps = n.History.Caps()
+	s.Loading = len(n.Loader.Averages.Bases()) > 0 && (!n.Loader.IsDone() || s.Peers > 0 && !n.Syncer.HasCaughtUp())
 	s.Journal = n.Keeper.Err()
 	s.Machine.Excess, s.Machine.Missing = n.Janitor.PrivilegeProblems()
 	s.Speed = health.Speed(n.Gauge.Reading())

@@ -71,7 +71,7 @@ func (p *parser) parseAverage(v value, keys map[string]value, pair price.Pair) p
 		p.failf(keys["average"], "an average isn't converted: name it %s-%s, or average a pair that is quoted in %s",
 			pair.Base(), average.Of.Quote(), pair.Quote())
 	}
-	if robust := robustRounds * p.Interval; average.Window > 0 && average.Window < robust && !p.HasThreshold {
+	if robust := robustRounds * p.Interval; average.Window > 0 && average.Window < robust {
 		p.warnf(keys["window"], "with %s rounds, one missed round stops this average until it has left the window: "+
 			"to avoid that, use a window of at least %s, or shorter rounds", p.Interval, robust)
 	}
@@ -102,6 +102,8 @@ func (p *parser) checkAverages() {
 			p.failf(at, "%s is itself an average: average %s instead", base, p.file.entries[base].average.Of)
 		case slices.Contains(p.Pairs, pair) && !slices.Contains(p.Pairs, base):
 			p.failf(at, "it averages the signed prices of %s: add that pair to GP_PAIRS, or to a devnet's --pairs", base)
+		case slices.Contains(p.Pairs, pair) && p.file.entries[base].threshold > 0:
+			p.warnf(at, "the threshold of %s has no effect, because an averaged pair is signed in every round: remove it", base)
 		}
 	}
 }

@@ -51,8 +51,8 @@ func positionInBand(latest *history.Latest) int {
 }
 
 func describeNext(policy *consensus.Policy, pair price.Pair, now time.Time) string {
-	if policy.DeviationThreshold > 0 {
-		return "on a " + global.Percent(policy.Threshold(pair), -1) + " move"
+	if threshold := policy.Threshold(pair); threshold > 0 {
+		return "on a " + global.Percent(threshold, -1) + " move"
 	}
 	nextRound := policy.RoundAt(now).Start().Add(policy.Interval)
 	return "in " + health.FormatDuration(nextRound.Sub(now.Truncate(time.Second)))

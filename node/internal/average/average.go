@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -25,12 +26,13 @@ type Averages struct {
 
 	loaded    chan struct{}
 	closeOnce sync.Once
+	hasNewGap atomic.Bool
 
 	mu sync.Mutex // guards the series and windows, but not the maps, which never change
 }
 
-// New returns the averages among a node's pairs. They have no price before EndLoading.
-func New(env environment.Env) *Averages {
+// New returns the averages among a node's pairs. They have no price before EndLoading. earlier is in ascending order.
+func New(env environment.Env, earlier []consensus.Cadence) *Averages {
 	a := &Averages{
 		env:     env,
 		defined: env.Config.Feeds.Averages(env.Policy.Pairs),
@@ -38,10 +40,15 @@ func New(env environment.Env) *Averages {
 		windows: map[price.Pair]*window{},
 		loaded:  make(chan struct{}),
 	}
-	longest := env.Policy.LongestPause() // as in candles
 	for pair, average := range a.defined {
+		longest := env.Policy.Interval
+		for _, c := range earlier {
+			if c.Until > env.RoundAgo(average.Window) {
+				longest = max(longest, c.Longest)
+			}
+		}
 		if a.bases[average.Of] == nil {
-			a.bases[average.Of] = &series{longest: seconds(longest)}
+			a.bases[average.Of] = &series{interval: seconds(env.Policy.Interval), earlier: earlier}
 		}
 		s, w := a.bases[average.Of], new(window)
 		s.span = max(s.span, seconds(average.Window+longest))
@@ -64,7 +71,7 @@ func (a *Averages) Oldest(base price.Pair) consensus.Round {
 func (a *Averages) CompleteFrom(base price.Pair, until consensus.Round) consensus.Round {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.bases[base].completeFrom(until, seconds(a.env.Policy.Interval))
+	return a.bases[base].completeFrom(until)
 }
 
 // Has reports whether a base has a price in a round.
@@ -95,9 +102,17 @@ func (a *Averages) Stored(row *consensus.Row) {
 func (a *Averages) add(base price.Pair, p point, replace bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.bases[base].add(p, replace)
-	a.bases[base].prune(a.env.CurrentRound())
+	s := a.bases[base]
+	// Only the newest price reveals a gap, so that each is reported once.
+	if last := len(s.points) - 1; last < 0 || s.expiry(s.points[last].round) < p.round {
+		a.hasNewGap.Store(true)
+	}
+	s.add(p, replace)
+	s.prune(a.env.CurrentRound())
 }
+
+// FoundGap reports whether a base has resumed after a gap since the last call. Peers may have the missing prices.
+func (a *Averages) FoundGap() bool { return a.hasNewGap.Swap(false) }
 
 // Forget reverses Certified for certificates that do not reach the quorum of a new roster.
 func (a *Averages) Forget(list []*consensus.Certificate) {
@@ -161,8 +176,8 @@ func (a *Averages) Quotes(round consensus.Round, pairs []price.Pair, inputs []pr
 	return quotes
 }
 
-// quote prices an average. It needs a current price of the base, although that isn't part of the window. Otherwise an
-// outage would look like quiet rounds, and a long average would be signed as fresh for hours.
+// quote prices an average. It needs a current price of the base, although that isn't part of the window. Otherwise a
+// long average would be signed as fresh for hours of an outage.
 func (a *Averages) quote(round consensus.Round, pair price.Pair, base price.Quote) price.Quote {
 	sum := a.sum(round, pair)
 	coverage := &price.Coverage{Average: a.defined[pair], Covered: time.Duration(sum.Weight()) * time.Second}

@@ -32,20 +32,19 @@ type rig struct {
 	now consensus.Round
 }
 
-// newRig signs all pairs in the entries of a feeds file. A heartbeat of 0 means that there is no threshold.
-func newRig(tb testing.TB, interval, heartbeat time.Duration, entries string) *rig {
+// newRig signs all pairs in the entries of a feeds file. The network has a deviation threshold.
+func newRig(tb testing.TB, interval time.Duration, entries string, earlier ...consensus.Cadence) *rig {
 	tb.Helper()
 	cfg, path := config.Default(), filepath.Join(tb.TempDir(), "feeds.yaml")
 	cfg.Pairs, cfg.FetchPriceInterval = nil, interval
 	if err := errors.Join(os.WriteFile(path, []byte("pairs: {"+entries+"}"), 0o600), cfg.ReadFeeds(path)); err != nil {
 		tb.Fatal(err)
 	}
-	policy := consensus.Policy{Pairs: cfg.Feeds.AllPairs(), Interval: interval, Limits: cfg.Feeds.Limits(), Heartbeat: heartbeat}
-	if heartbeat > 0 {
-		policy.DeviationThreshold = 5_000
+	policy := consensus.Policy{
+		Pairs: cfg.Feeds.AllPairs(), Interval: interval, Limits: cfg.Feeds.Limits(), DeviationThreshold: 5_000, Heartbeat: time.Hour,
 	}
 	r := &rig{now: first}
-	r.Averages = average.New(environment.Env{Config: cfg, Policy: policy, Now: func() time.Time { return r.now.Start() }})
+	r.Averages = average.New(environment.Env{Config: cfg, Policy: policy, Now: func() time.Time { return r.now.Start() }}, earlier)
 	return r
 }
 
@@ -77,25 +76,32 @@ func (r *rig) quote(base price.Quote) price.Quote {
 
 func TestAverageWeightsSignedPricesByTime(t *testing.T) {
 	t.Parallel()
+	// was returns a cadence that lasted for the first rounds.
+	was := func(longest time.Duration, rounds consensus.Round) []consensus.Cadence {
+		return []consensus.Cadence{{Longest: longest, Until: first + 600*rounds}}
+	}
 	for name, c := range map[string]struct {
-		keys      string
-		heartbeat time.Duration
-		prices    []int
-		want      string // a price, or part of the error
+		keys    string
+		earlier []consensus.Cadence
+		prices  []int
+		want    string // a price, or part of the error
 	}{
-		"three rounds":       {"window: 30m", 0, []int{9000, 3000, 3000, 3001}, "3000.3333333333333"},
-		"a part of a round":  {"window: 25m", 0, []int{1000, 2000, 3000}, "2200"},
-		"a gap is skipped":   {"window: 40m", 0, []int{1000, 0, 2000, 6000}, "3000"},
-		"too long a gap":     {"window: 30m", 0, []int{1000, 0, 2000}, "window fills…cover 20m of the last 30m, and it needs 22m30s"},
-		"just too little":    {"window: 40m1s", 0, []int{1, 1, 1}, "cover 30m of the last 40m1s"},
-		"nothing yet":        {"window: 1h", 0, nil, "cover 0s of the last 1h, and it needs 45m"},
-		"quiet rounds":       {"window: 40m", time.Hour, []int{1000, 0, 0, 0, 0, 5000}, "2000"},
-		"beyond a heartbeat": {"window: 40m", 10 * time.Minute, []int{1000, 0, 0, 4000}, "2000"},
-		"min":                {"window: 20m, min: 2001", 0, []int{1000, 3000}, "2000 is below the configured min"},
-		"max before cap":     {"window: 20m, cap: 1500, max: 1999", 0, []int{1000, 3000}, "2000 is above the configured max"},
-		"cap":                {"window: 20m, cap: 1500", 0, []int{1000, 3000}, "1500"},
+		"three rounds":      {"window: 30m", nil, []int{9000, 3000, 3000, 3001}, "3000.3333333333333"},
+		"a part of a round": {"window: 25m", nil, []int{1000, 2000, 3000}, "2200"},
+		"a gap is skipped":  {"window: 40m", nil, []int{1000, 0, 2000, 6000}, "3000"},
+		"too long a gap":    {"window: 30m", nil, []int{1000, 0, 2000}, "window fills…cover 20m of the last 30m, and it needs 22m30s"},
+		"just too little":   {"window: 40m1s", nil, []int{1, 1, 1}, "cover 30m of the last 40m1s"},
+		"nothing yet":       {"window: 1h", nil, nil, "cover 0s of the last 1h, and it needs 45m"},
+		"an outage":         {"window: 40m", nil, []int{1000, 0, 0, 0, 0, 5000}, "cover 10m of the last 40m"},
+		"longer rounds":     {"window: 40m", was(time.Hour, 5), []int{1000, 0, 0, 0, 0, 5000}, "2000"},
+		"an outage in them": {"window: 40m", was(20*time.Minute, 3), []int{1000, 0, 0, 4000}, "2000"},
+		"an outage after":   {"window: 40m", was(time.Hour, 1), []int{1000, 0, 0, 4000}, "cover 20m of the last 40m"},
+		"shorter rounds":    {"window: 40m", was(time.Minute, 4), []int{1000, 1000, 1000, 5000}, "2000"},
+		"min":               {"window: 20m, min: 2001", nil, []int{1000, 3000}, "2000 is below the configured min"},
+		"max before cap":    {"window: 20m, cap: 1500, max: 1999", nil, []int{1000, 3000}, "2000 is above the configured max"},
+		"cap":               {"window: 20m, cap: 1500", nil, []int{1000, 3000}, "1500"},
 	} {
-		r := newRig(t, 10*time.Minute, c.heartbeat, "AVG-USD: {average: ETH-USD, "+c.keys+"}")
+		r := newRig(t, 10*time.Minute, "AVG-USD: {average: ETH-USD, "+c.keys+"}", c.earlier...)
 		r.EndLoading()
 		r.sign(c.prices...)
 		r.Certified(certificate(r.now, whole(7))) // the window ends before this round's own price
@@ -111,7 +117,7 @@ func TestAverageWeightsSignedPricesByTime(t *testing.T) {
 
 func TestAverageNeedsItsHistoryAndACurrentPrice(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 10*time.Minute, time.Hour, "AVG-USD: {average: ETH-USD, window: 30m}")
+	r := newRig(t, 10*time.Minute, "AVG-USD: {average: ETH-USD, window: 30m}")
 	r.sign(3000, 3000, 3000)
 	expect := func(base price.Quote, want string, isHalted bool) {
 		t.Helper()
@@ -130,9 +136,29 @@ func TestAverageNeedsItsHistoryAndACurrentPrice(t *testing.T) {
 	}
 }
 
+func TestEachGapIsFoundOnce(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 10*time.Minute, "AVG-USD: {average: ETH-USD, window: 2h}")
+	expect := func(situation string, want bool) {
+		t.Helper()
+		if got := r.FoundGap(); got != want {
+			t.Errorf("%s: got %t, want %t", situation, got, want)
+		}
+	}
+	r.sign(1)
+	expect("the first price", true)
+	r.sign(1, 1, 0, 0, 0)
+	expect("nothing shows that the rounds were signed", false)
+	r.sign(1)
+	expect("the pair resumes", true)
+	r.Certified(certificate(first+4*600, whole(1)))
+	r.sign(1)
+	expect("a part of the gap remains", false)
+}
+
 func TestSourcesAreAskedOnlyForTheBase(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, time.Minute, 0, "AVG-USD: {average: ETH-USD, window: 30m}, DAY-USD: {average: ETH-USD, window: 1d}")
+	r := newRig(t, time.Minute, "AVG-USD: {average: ETH-USD, window: 30m}, DAY-USD: {average: ETH-USD, window: 1d}")
 	got, want := r.Inputs([]price.Pair{"DAY-USD", "BTC-USD", eth, avg}), []price.Pair{eth, "BTC-USD"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
@@ -142,11 +168,11 @@ func TestSourcesAreAskedOnlyForTheBase(t *testing.T) {
 // Prices arrive late, twice or never, and are replaced or forgotten. The expected sum counts each second by itself.
 func TestAverageDoesNotDependOnTheOrderOfArrival(t *testing.T) {
 	t.Parallel()
-	const interval, window = 3, 40
+	const interval, earlier, window = 3, 12, 40
 	for seed := range uint64(40) {
-		random, heartbeat := rand.New(rand.NewPCG(seed, 0)), consensus.Round(seed%2*9)
-		r := newRig(t, interval*time.Second, time.Duration(heartbeat)*time.Second,
-			"AVG-USD: {average: ETH-USD, window: 40s}, SHORT-USD: {average: ETH-USD, window: 6s}")
+		random, change := rand.New(rand.NewPCG(seed, 0)), first+consensus.Round(seed*30)
+		r := newRig(t, interval*time.Second, "AVG-USD: {average: ETH-USD, window: 40s}, SHORT-USD: {average: ETH-USD, window: 6s}",
+			consensus.Cadence{Longest: earlier * time.Second, Until: change})
 		r.EndLoading()
 		signed, priced := map[consensus.Round]int{}, 0
 		for range 300 {
@@ -167,7 +193,7 @@ func TestAverageDoesNotDependOnTheOrderOfArrival(t *testing.T) {
 			}
 			sum, covered := 0, 0
 			for second := r.now - window; second < r.now; second++ {
-				for round := second; round+interval+heartbeat > second; round-- {
+				for round := second; round+interval > second || second < change && round+earlier > second; round-- {
 					if signed[round] > 0 {
 						sum, covered = sum+signed[round], covered+1
 						break
@@ -202,7 +228,7 @@ func BenchmarkRound(b *testing.B) {
 				bases = append(bases, price.Quote{Pair: price.Pair(fmt.Sprintf("B%d-USD", i)), Price: whole(3000 + i)})
 			}
 			slices.SortFunc(bases, func(a, b price.Quote) int { return cmp.Compare(a.Pair, b.Pair) })
-			r := newRig(b, time.Second, 0, strings.Join(entries, ", "))
+			r := newRig(b, time.Second, strings.Join(entries, ", "))
 			r.EndLoading()
 			c := &consensus.Certificate{Report: new(consensus.Report)}
 			for _, q := range bases {

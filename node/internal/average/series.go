@@ -10,10 +10,11 @@ import (
 
 // series holds the recent signed prices of one pair. Times and durations are in seconds, like rounds.
 type series struct {
-	points  []point         // ascending, at most one per round
-	longest consensus.Round // how long a price counts if no other follows
-	span    consensus.Round // how far back its windows need prices
-	windows []*window
+	points   []point             // ascending, at most one per round
+	interval consensus.Round     // the length of a round
+	earlier  []consensus.Cadence // oldest first
+	span     consensus.Round     // how far back its windows need prices
+	windows  []*window
 }
 
 type point struct {
@@ -29,6 +30,17 @@ type window struct {
 
 func (s *series) search(round consensus.Round) (index int, found bool) {
 	return slices.BinarySearchFunc(s.points, round, func(p point, round consensus.Round) int { return cmp.Compare(p.round, round) })
+}
+
+// expiry returns when a round's price stops counting if no other follows: after one round, or after the longer pause
+// that was usual when it was signed.
+func (s *series) expiry(round consensus.Round) consensus.Round {
+	for _, c := range s.earlier {
+		if round < c.Until {
+			return max(round+s.interval, min(round+seconds(c.Longest), c.Until))
+		}
+	}
+	return round + s.interval
 }
 
 // add records a price. It keeps one that the round already has, unless replace is set.
@@ -57,7 +69,7 @@ func (s *series) prune(current consensus.Round) {
 
 // edit makes a change to one round's price, and corrects the windows' sums for the time until the next price.
 func (s *series) edit(round consensus.Round, change func()) {
-	until := round + s.longest
+	until := s.expiry(round)
 	if next, _ := s.search(round + 1); next < len(s.points) {
 		until = min(until, s.points[next].round)
 	}
@@ -87,7 +99,7 @@ func (s *series) sum(start, end consensus.Round) (sum price.Mean) {
 	first, _ := s.search(start)
 	for i := max(0, first-1); i < len(s.points) && s.points[i].round < end; i++ {
 		p := s.points[i]
-		from, until := max(start, p.round), min(end, p.round+s.longest)
+		from, until := max(start, p.round), min(end, s.expiry(p.round))
 		if i+1 < len(s.points) {
 			until = min(until, s.points[i+1].round)
 		}
@@ -99,9 +111,9 @@ func (s *series) sum(start, end consensus.Round) (sum price.Mean) {
 }
 
 // completeFrom returns the earliest round from which every round before until has a price.
-func (s *series) completeFrom(until, interval consensus.Round) consensus.Round {
+func (s *series) completeFrom(until consensus.Round) consensus.Round {
 	i, _ := s.search(until)
-	for ; i > 0 && s.points[i-1].round+interval >= until; i-- {
+	for ; i > 0 && s.points[i-1].round+s.interval >= until; i-- {
 		until = s.points[i-1].round
 	}
 	return until

@@ -88,6 +88,8 @@ type Config struct {
 	Log     *slog.Logger
 	// Synced is called after each request, with the number of new certificates.
 	Synced func(fetched int, err error)
+	// FoundGap, if set, reports whether the node has noticed since the last call that it is missing rounds that it needs.
+	FoundGap func() bool
 }
 
 // Syncer fetches missed certificates from peers and hands them to the keeper. It is safe for concurrent use.
@@ -99,6 +101,7 @@ type Syncer struct {
 
 	history     atomic.Pointer[history]
 	startOver   atomic.Bool   // set by StartOverSoon
+	hasCaughtUp atomic.Bool   // a catch-up has succeeded
 	awaitedFrom atomic.Uint64 // the oldest round for which a client awaits witnesses, or nothingAwaited
 }
 
@@ -163,11 +166,15 @@ func (s *Syncer) Run(ctx context.Context) {
 	}
 }
 
-// dueJobs returns the catch-ups to start in this pass, including those that StartOverSoon and GatherWitnessesSoon have
-// asked for.
+// dueJobs returns the catch-ups to start in this pass, including those that FoundGap, StartOverSoon and
+// GatherWitnessesSoon have asked for.
 func (s *Syncer) dueJobs(schedule *schedule) []job {
 	peers, now := s.membersFirst(), time.Now()
 	d := demand{awaitedFrom: nothingAwaited}
+	if s.FoundGap != nil && schedule.gaps.TokensAt(now) >= 1 && s.FoundGap() {
+		schedule.gaps.AllowN(now, 1)
+		d.peers = peersForGap
+	}
 	if s.startOver.Swap(false) {
 		s.history.Store(newHistory(finality.BeginningOfTime)) // a catch-up in flight updates the old one
 		d.peers = peersToStartOver
@@ -233,6 +240,7 @@ func (s *Syncer) catchUp(ctx context.Context, j job, h *history) {
 		witness.From = finality.BeginningOfTime
 	}
 	h.byPeer.Add(j.peer, pastCatchUp{witness: witness, wall: wall, monotonic: monotonic})
+	s.hasCaughtUp.Store(true)
 }
 
 // fetchOlderPages sends a plan's requests. It returns the oldest round that the peer is a witness for, and whether the

@@ -15,6 +15,9 @@ import (
 
 // This file tells the rest of the node whether it may be missing certificates.
 
+// HasCaughtUp reports whether the node has completed a catch-up since it started.
+func (s *Syncer) HasCaughtUp() bool { return s.hasCaughtUp.Load() }
+
 // Evidence returns the witnesses that the catch-ups so far have produced, and the node itself (rule 7.6).
 func (s *Syncer) Evidence() finality.Evidence {
 	now := s.Now().UTC()

@@ -23,6 +23,8 @@ const (
 	newPeersPerMinute = 2
 	// peersToStartOver is the number of catch-ups that StartOverSoon causes.
 	peersToStartOver = 2
+	// peersForGap is the number of catch-ups that a gap causes, up to gapsPerMinute times a minute. A later gap waits.
+	peersForGap, gapsPerMinute = 2, 4
 )
 
 // job is a catch-up to start.
@@ -42,6 +44,7 @@ type demand struct {
 type schedule struct {
 	connected     []peer.ID // the peers of the previous pass
 	newPeers      *rate.Limiter
+	gaps          *rate.Limiter
 	lastCatchUp   time.Time // when the last one began, for any reason
 	lastGathering time.Time
 	turn          int // the number of routine catch-ups so far
@@ -50,6 +53,7 @@ type schedule struct {
 func newSchedule(now time.Time) *schedule {
 	return &schedule{
 		newPeers:    rate.NewLimiter(rate.Every(time.Minute/newPeersPerMinute), newPeersPerMinute),
+		gaps:        rate.NewLimiter(rate.Every(time.Minute/gapsPerMinute), gapsPerMinute),
 		lastCatchUp: now,
 	}
 }
