@@ -35,6 +35,7 @@ x-settings: &settings
   GP_LOGFORMAT: ${GP_LOGFORMAT:-}
   GP_APIADDR: 0.0.0.0:9000
   HTTPS_PROXY: ${HTTPS_PROXY:-}
+  PLAINTEXT_HOSTS: ${PLAINTEXT_HOSTS:-}
 
 # The nodes share a database role that can only read and insert prices. The migrate service creates it.
 # The passfile applies if the URL has no password.

@@ -107,7 +107,6 @@ func TestNewNodeInheritsSecretFiles(t *testing.T) {
 func TestDirectoryOfSevenMustStateItsQuorum(t *testing.T) {
 	t.Parallel()
 	dir := newOrg(t, 7).Dir
-	replace(t, dir, "network.env", "GP_MINIMUMSIGNERCOUNT=5\n", "")
 	replace(t, dir, "roster.txt", "quorum=5\n", "")
 	_ = expectRejected(t, dir, request("a", "node1", 0), "safe quorum is 5")
 	if _, err := org.ReadNetwork(dir, morning()); !errors.Is(err, roster.ErrNoQuorum) {
@@ -121,6 +120,7 @@ func TestEveryChangeStatesTheQuorumInTheRoster(t *testing.T) {
 	for _, o := range []org.ChangeOptions{request("a", "node2", 0), cancellation(0)} {
 		dir := newOrg(t, 7).Dir
 		replace(t, dir, "roster.txt", "quorum=5\n", "")
+		replace(t, dir, "network.env", "GP_PAIRS=", "GP_MINIMUMSIGNERCOUNT=5\nGP_PAIRS=")
 		replace(t, dir, "roster.txt", " # node1", " until=2026-12-24T12:00:00Z # node1")
 		change(t, dir, o)
 		parsed, err := roster.Parse(strings.NewReader(read(t, dir)["roster.txt"]), 0)

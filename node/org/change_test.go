@@ -216,7 +216,7 @@ func TestChangeRejectsInconsistentDirectory(t *testing.T) {
 	for want, fault := range map[string]struct{ file, old, text string }{
 		"different members":     {"network.env", "GP_SIGNERS=", "GP_SIGNERS=" + partner + ","},
 		"GP_FETCHPRICEINTERVAL": {"network.env", "=10m", "=0"},
-		"GP_MINIMUMSIGNERCOUNT": {"network.env", "COUNT=3", "COUNT=many"},
+		"GP_MINIMUMSIGNERCOUNT": {"network.env", "GP_PAIRS=", "GP_MINIMUMSIGNERCOUNT=many\nGP_PAIRS="},
 		"roster.txt: line 3":    {"roster.txt", "# node1", "revoked"},
 		"no member's .env":      {"roster.txt", "# node", "# other"},
 		"another change":        {".change.lock", "", ""},
