@@ -67,14 +67,14 @@ func TestWorkflowRunsAllSteps(t *testing.T) {
 // A test that leaves the quick suite only to save time must still run for every commit.
 func TestUsualStepsRunTheLongTests(t *testing.T) {
 	t.Parallel()
-	steps := regexp.MustCompile(`(?m)^(readonly CONCURRENT|readonly SEQUENTIAL|step_upgrade|step_scenarios).*`)
+	steps := regexp.MustCompile(`(?m)^(readonly LONG=[^)]*|step_upgrade|step_scenarios).*`)
 	commands := strings.Join(steps.FindAllString(read(t, ".ci/run"), -1), "\n")
 	patterns := regexp.MustCompile(`\./[\w/.-]+`).FindAllString(commands, -1)
 	covered := testFiles(t, patterns...)
 	call := regexp.MustCompile(`\tskip\.UnlessSlow\(`)
 	for _, file := range testFiles(t, "./...") {
 		if call.MatchString(read(t, file)) && !slices.Contains(covered, file) {
-			t.Errorf("%s has a long test that no usual step runs: add its package to SEQUENTIAL in .ci/run", file)
+			t.Errorf("%s has a long test that no usual step runs: add its package to LONG in .ci/run", file)
 		}
 	}
 }
