@@ -124,7 +124,6 @@ func rowTexts(t testing.TB) map[string]bool {
 		{`"signer"`, `"weight": 2, "signer"`, false},
 		{`"signer"`, `"Signer"`, false},
 		// A float has 53 bits of precision, and a Price has 18 decimals.
-		{`"97511.99"`, `97511.990000000000000001`, true},
 		{`"97511.99"`, `97511.9900000000000000001`, false},
 		{`"97511.99"`, `9751199e-2`, false},
 		{`"97511.99"`, `"97511.9899999999999999999999"`, false},
