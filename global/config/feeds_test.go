@@ -208,19 +208,11 @@ func TestSpotPricesAreRejectedByEveryReader(t *testing.T) {
 
 func TestReversedSymbolsAreReportedInAnExchangesSpelling(t *testing.T) {
 	t.Setenv("HOME", home)
-	const text = "pairs: {USD-BTC: {sources: [%s], symbols: {kraken: XBT/USD}}}"
+	const text = "pairs: {USD-BTC: {sources: [kraken], symbols: {kraken: XBT/USD}}}"
 	const want = "feeds.yaml:1: pairs.USD-BTC.symbols.kraken: …reciprocal"
-	_, err := loadFeeds(t, fmt.Sprintf(text, "kraken"), "GP_PAIRS=USD-BTC")
+	_, err := loadFeeds(t, text, "GP_PAIRS=USD-BTC")
 	if !message.Mentions(fmt.Sprint(err), want) {
-		t.Errorf("as the primary: got the error %v, want %s", err, want)
-	}
-	outvoted := fmt.Sprintf(text, "coinbase, kraken")
-	c, err := loadFeeds(t, outvoted, "GP_PAIRS=USD-BTC")
-	if err != nil || !message.Mentions(fmt.Sprint(c.Warnings()), want) {
-		t.Fatalf("got the error %v and the warnings %q, want the warning %s", err, c.Warnings(), want)
-	}
-	if _, warnings, err := c.CheckFeeds("feeds.yaml", outvoted); !message.Mentions(fmt.Sprint(warnings), want) {
-		t.Errorf("as a shared file: got the error %v and the warnings %q, want the warning %s", err, warnings, want)
+		t.Errorf("got the error %v, want %s", err, want)
 	}
 }
 

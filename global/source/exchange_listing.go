@@ -63,7 +63,7 @@ func (c Call) readMarkets(
 		case found.lacksPrice || found.lacksTime:
 			results[i] = rules.Failed(errNoOrders)
 		default:
-			results[i] = found.result(now, limit, l.isReversed)
+			results[i] = found.result(now, limit)
 			hasRequestedMarket = true
 		}
 	}

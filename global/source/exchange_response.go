@@ -100,9 +100,8 @@ func (c captures) hasOrders() bool {
 	return !isZero(c.bid) && (!c.hasAsk || !isZero(c.ask))
 }
 
-// result returns the midpoint of bid and ask as the price, unless they are stale, crossed or too far apart. If
-// they are those of the opposite market, it inverts them.
-func (c captures) result(now time.Time, limit time.Duration, isReversed bool) rules.Result {
+// result returns the midpoint of bid and ask as the price, unless they are stale, crossed or too far apart.
+func (c captures) result(now time.Time, limit time.Duration) rules.Result {
 	if !c.hasOrders() {
 		return rules.Failed(errNoOrders)
 	}
@@ -113,11 +112,7 @@ func (c captures) result(now time.Time, limit time.Duration, isReversed bool) ru
 	if c.time != "" && now.Sub(parseUnixTime(c.time)) > limit {
 		return rules.Failed(newRequestError(CauseMalformed, "stale price from %s", parseUnixTime(c.time).UTC()))
 	}
-	mid := bid.Middle(ask)
-	if isReversed {
-		bid, ask, mid = ask.Inverse(rules.ConvertedDigits), bid.Inverse(rules.ConvertedDigits), mid.Inverse(rules.ConvertedDigits)
-	}
-	return resultOfBook(bid, ask, mid)
+	return resultOfBook(bid, ask, bid.Middle(ask))
 }
 
 // bidAndAsk returns the captured bid and ask. If the exchange has only a single rate, both are that rate.

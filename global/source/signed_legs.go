@@ -36,7 +36,7 @@ func (m *Market) signedLeg(from, to string) price.Pair {
 	}
 	meansCoin := func(ref feeds.Ref) bool {
 		s := m.source(ref.Name)
-		meansCurrency := s.hasAllCurrencies && (ref.IsReversed || s.ticker(pair, ref).ownBase == to)
+		meansCurrency := s.hasAllCurrencies && s.ticker(pair, ref).ownBase == to
 		return s.custom == nil && !meansCurrency
 	}
 	if pricesMinorCurrency(pair, to) && slices.ContainsFunc(m.Feeds.Feed(pair, m.defaults).Sources, meansCoin) {

@@ -49,8 +49,6 @@ type Ref struct {
 	Named string
 	// Base and Quote override the source's symbols for the market, unless they are empty.
 	Base, Quote string
-	// IsReversed is true if they name an exchange's opposite market, whose price must be inverted.
-	IsReversed bool
 }
 
 var (

@@ -44,11 +44,10 @@ type parser struct {
 	Settings
 	file    *File
 	secrets *secrets
-	// Where each source and pair is defined, where a pair lists its sources, and where it overrides their symbols.
+	// Where each source and pair is defined, and where a pair lists its sources.
 	sourceAt map[string]value
 	entryAt  map[price.Pair]value
 	listAt   map[price.Pair]value
-	symbolAt map[entrySource]value
 	// listsSources holds the pairs whose entry replaces GP_SOURCES.
 	listsSources map[price.Pair]bool
 }
@@ -63,7 +62,6 @@ func Parse(text string, s Settings) (*File, []Problem) {
 		sourceAt: map[string]value{},
 		entryAt:  map[price.Pair]value{},
 		listAt:   map[price.Pair]value{},
-		symbolAt: map[entrySource]value{},
 
 		listsSources: map[price.Pair]bool{},
 	}
@@ -80,7 +78,6 @@ func Parse(text string, s Settings) (*File, []Problem) {
 	}
 	p.checkAverages()
 	p.checkUse()
-	p.checkReversed()
 	if len(p.problems) == 0 { // an invalid entry would look like a missing one
 		p.checkEffects()
 	}

@@ -30,7 +30,6 @@ func (p *parser) parseSymbols(v value, pair price.Pair, refs []Ref) {
 		if s := p.file.Source(refs[i].Name); s != nil && (s.kind != apiSource || s.ignoresBase && s.ignoresQuote) {
 			p.failf(m, "it has no effect, because this source has no placeholder such as {BASE}: add one, or remove this key")
 		}
-		p.symbolAt[entrySource{pair, refs[i].Name}] = m
 		check := checkCustomSymbol
 		if p.isExchange(refs[i].Name) {
 			check = checkExchangeSymbol
@@ -42,7 +41,10 @@ func (p *parser) parseSymbols(v value, pair price.Pair, refs []Ref) {
 				}
 			}
 			refs[i].Base, refs[i].Quote, _ = strings.Cut(text, "/")
-			refs[i].IsReversed = p.isReversed(refs[i], pair)
+			if market := refs[i].Market(pair); p.isReversed(refs[i], market) {
+				return "", fmt.Errorf("%s is the reciprocal of %s: replace %s with a custom source that has 'invert: true', "+
+					"or price %s-%s instead, which also works as a leg", text, market, refs[i].Name, market.Quote(), market.Base())
+			}
 			return text, nil
 		})
 	}
@@ -63,42 +65,15 @@ func checkCustomSymbol(symbol string) error {
 	return nil
 }
 
-// entrySource identifies a source in a pair's entry.
-type entrySource struct {
-	pair price.Pair
-	name string
-}
-
-// checkReversed reports the reversed sources of the feeds that the node uses. It rejects those that alone would set a
-// price. Beside other sources they get only a warning, because such a file may be in use, and its price may be right.
-func (p *parser) checkReversed() {
-	for _, feed := range p.feedsInUse() {
-		reversed := slices.DeleteFunc(slices.Clone(feed.Sources), func(r Ref) bool { return !r.IsReversed })
-		setsPrice := len(reversed) == len(feed.Sources) || feed.Rule == First && feed.Sources[0].IsReversed
-		for _, ref := range reversed {
-			at, market := p.symbolAt[entrySource{feed.Pair, ref.Name}], ref.Market(feed.Pair)
-			mistake := fmt.Sprintf("%s/%s is the reciprocal of %s", ref.Base, ref.Quote, market)
-			fix := fmt.Sprintf("replace %s with a custom source that has 'invert: true', or price %s-%s instead, "+
-				"which also works as a leg", ref.Name, market.Quote(), market.Base())
-			if setsPrice {
-				p.failf(at, "%s: %s", mistake, fix)
-			} else {
-				p.warnf(at, "%s, so this node inverts its price: %s", mistake, fix)
-			}
-		}
-	}
-}
-
 // isReversed reports whether an exchange's symbols have a currency on the wrong side, and none on the right side. One is
 // enough, because the exchange may have a name of its own for the other.
-func (p *parser) isReversed(ref Ref, pair price.Pair) bool {
+func (p *parser) isReversed(ref Ref, market price.Pair) bool {
 	if !p.isExchange(ref.Name) || ref.Quote == "" {
 		return false
 	}
 	means := func(symbol, currency string) bool {
 		return strings.EqualFold(symbol, currency) || strings.EqualFold(symbol, p.Spellings[ref.Name][currency])
 	}
-	market := ref.Market(pair)
 	hasWrongSide := means(ref.Base, market.Quote()) || means(ref.Quote, market.Base())
 	hasRightSide := means(ref.Base, market.Base()) || means(ref.Quote, market.Quote())
 	return hasWrongSide && !hasRightSide

@@ -57,7 +57,7 @@ func parseReversed(pair price.Pair, entries string) (problems, warnings []feeds.
 	return problems, file.Warnings()
 }
 
-func TestReversedSymbolsThatSetThePriceAreRejected(t *testing.T) {
+func TestReversedSymbolsAreRejected(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		pair          price.Pair
@@ -66,6 +66,7 @@ func TestReversedSymbolsThatSetThePriceAreRejected(t *testing.T) {
 		{"USDT-USDC", "USDT-USDC: {sources: [kraken], symbols: {kraken: USDC/USDT}}", "kraken…invert: true…price USDC-USDT"},
 		{"USD-ETH", "USD-ETH: {sources: [gemini, kraken, bitstamp], symbols: {Gemini: eth/Usd}}", "price ETH-USD"},
 		{"USD-ETH", "USD-ETH: {sources: [kraken], rule: median, symbols: {kraken: ETH/USD}}", "price ETH-USD"},
+		{"USD-ETH", "USD-ETH: {sources: [gemini, kraken, bitstamp], symbols: {kraken: ETH/USD}}", "price ETH-USD"},
 		{"USD-BTC", "USD-BTC: {sources: [kraken], symbols: {kraken: xbt/USD}}", "price BTC-USD"},
 		{"BTC-ETH", "BTC-ETH: {sources: [kraken], symbols: {kraken: ETH/XBT}}", "price ETH-BTC"},
 		{"USD-LIT", "USD-LIT: {sources: [kraken], symbols: {kraken: LIGHTER/USD}}", "price LIT-USD"},
@@ -81,27 +82,6 @@ func TestReversedSymbolsThatSetThePriceAreRejected(t *testing.T) {
 	}
 }
 
-func TestOutvotedReversedSourceGetsAWarning(t *testing.T) {
-	t.Parallel()
-	for _, entry := range []string{
-		"sources: [kraken, gemini, bitstamp], rule: median",
-		"sources: [kraken, gemini], rule: median",
-		"sources: [gemini, kraken], rule: first",
-	} {
-		problems, warnings := parseReversed("USD-ETH", "USD-ETH: {"+entry+", symbols: {kraken: ETH/USD}}")
-		if problems != nil || len(warnings) != 1 || !message.Mentions(warnings[0].Text, "reciprocal…invert: true") {
-			t.Errorf("%s: got the problems %v and the warnings %v, want only a warning", entry, problems, warnings)
-		}
-	}
-}
-
-func TestReversedSymbolsAreRejectedIfTheFileChoosesThePairs(t *testing.T) {
-	t.Parallel()
-	if _, problems := feeds.Parse("pairs: {USD-ETH: {sources: [kraken], symbols: {kraken: ETH/USD}}}", settings(0)); len(problems) != 1 {
-		t.Errorf("got the problems %v, want one", problems)
-	}
-}
-
 func TestHarmlessSymbolsAreNotTakenForReversed(t *testing.T) {
 	t.Parallel()
 	for _, entries := range []string{
@@ -109,7 +89,6 @@ func TestHarmlessSymbolsAreNotTakenForReversed(t *testing.T) {
 		"BTC-USD: {sources: [kraken], symbols: {kraken: XBT/USD}}",
 		"BTC-USD: {sources: [kraken], symbols: {kraken: USD}}",
 		"BTC-USD: {sources: [gemini], symbols: {gemini: WBTC/USDT}}",
-		"USD-ETH: {sources: [kraken], symbols: {kraken: ETH/USD}}, BTC-USD: {sources: [kraken]}", // the first is unused
 	} {
 		if problems, warnings := parseReversed("BTC-USD", entries); problems != nil || warnings != nil {
 			t.Errorf("%s: got the problems %v and the warnings %v, want none", entries, problems, warnings)
