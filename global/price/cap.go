@@ -2,6 +2,7 @@ package price
 
 import (
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/gossip-price/gossip-price/global"
@@ -56,15 +57,16 @@ func (p Price) Capped(limit Price) (result, uncapped Price) {
 
 // CapTrial tells a cap in the wrong unit from a price that has jumped. A cap has proved itself once the price has been at
 // most twice as high, and from then on replaces any price. The zero value is a cap that has seen no price yet.
-type CapTrial struct{ hasPassed bool }
+type CapTrial struct{ hasPassed atomic.Bool }
 
 // Check fails if the cap must not replace p, which may be zero.
 func (t *CapTrial) Check(p Price, c Cap, now time.Time) error {
-	if t.hasPassed || p.IsZero() || !c.IsSet() {
+	if t.hasPassed.Load() || p.IsZero() || !c.IsSet() {
 		return nil
 	}
 	limit := c.At(now)
-	if t.hasPassed = p.Times(1, 2).Compare(limit) <= 0; t.hasPassed {
+	if p.Times(1, 2).Compare(limit) <= 0 {
+		t.hasPassed.Store(true)
 		return nil
 	}
 	return fmt.Errorf("%s is more than twice its cap of %s, which may be in the wrong unit: move or raise the cap", p, limit)

@@ -19,6 +19,7 @@ func TestSourceSendsNoSecretInPlainTextToAPublicAddress(t *testing.T) {
 		api + `?apikey=hunter2"`,
 		api + `", headers: {X-Client: "${KEY}"}`,
 		api + `", headers: {Authorization: "Bearer hunter2"}`,
+		api + `", headers: {X-Client: hunter2}`,
 		api + `", body: '{"k": "${KEY}"}'`,
 		api + `", body: '{"password": "hunter2"}'`,
 		`price: $.p, url: "http://app:hunter2@192.0.2.7/{BASE}"`,

@@ -52,16 +52,17 @@ func (p *parser) checkUnusedEntries(inUse []Feed) {
 // GP_SOURCES has it.
 func (p *parser) checkSourceIsUsed(name string, isListed bool, inUse []Feed) {
 	s, at := p.file.sources[name], p.sourceAt[name]
-	mayBeForAny := s.Pair == "" && !isListed && !p.IsShared // another member may have it in its own GP_SOURCES
+	isUnused := !isListed && !p.IsShared // another member may have it in its own GP_SOURCES
 	for _, feed := range inUse {
-		isUsed := slices.ContainsFunc(feed.Sources, func(r Ref) bool { return r.Name == name })
-		if !isUsed && !p.listsSources[feed.Pair] && (mayBeForAny || s.Pair.Base() == feed.Pair.Base()) {
+		hasSource := slices.ContainsFunc(feed.Sources, func(r Ref) bool { return r.Name == name })
+		mayBeForIt := s.Pair.Base() == feed.Pair.Base() || s.Pair == "" && isUnused
+		if mayBeForIt && !hasSource && !p.listsSources[feed.Pair] {
 			p.failf(at, "%s would be priced by GP_SOURCES instead of this source, maybe as another coin: under pairs, add "+
 				"'%[1]s: {sources: [%s]}', or list the sources that you mean, or remove this source", feed.Pair, Ref{Name: name, Via: s.Pair.Quote()})
 			return
 		}
 	}
-	if !isListed {
+	if isUnused {
 		p.warnf(at, "no pair uses this source: add it to the sources of the pair that it is for, or remove it")
 	}
 }

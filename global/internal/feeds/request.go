@@ -40,10 +40,16 @@ func (s *Source) Request() (Request, error) {
 }
 
 // HasSecret reports whether the source's requests have a secret that their URL and headers may not give away: a variable,
-// a credential in the body, or the path of an RPC. It is false for a nil Source.
+// a provider's own header, a credential in the body, or the path of an RPC. It is false for a nil Source.
 func (s *Source) HasSecret() bool {
-	return s != nil && (secret.MatchString(fmt.Sprint(s.template)) || transport.LooksSecret(s.template.Body) ||
-		s.kind != apiSource && evmrpc.MayHaveKey(s.template.URL))
+	if s == nil {
+		return false
+	}
+	isOwn := func(header string) bool {
+		return !slices.Contains([]string{"Accept", "Content-Type", "Host", "User-Agent"}, header)
+	}
+	return secret.MatchString(fmt.Sprint(s.template)) || slices.ContainsFunc(slices.Collect(maps.Keys(s.template.Header)), isOwn) ||
+		transport.LooksSecret(s.template.Body) || s.kind != apiSource && evmrpc.MayHaveKey(s.template.URL)
 }
 
 // origin matches the part of a URL before its path.

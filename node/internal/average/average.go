@@ -194,6 +194,9 @@ func (a *Averages) quote(round consensus.Round, pair price.Pair, base price.Quot
 		q.Err = cmp.Or(coverage.Check(), limits.Check(mean))
 	}
 	if q.Err == nil {
+		q.Err = a.windows[pair].capTrial.Check(mean, limits.Cap, round.Start())
+	}
+	if q.Err == nil {
 		q.Price, q.Uncapped = mean.Capped(limits.Cap.At(round.Start()))
 	}
 	return q

@@ -86,20 +86,21 @@ func TestAverageWeightsSignedPricesByTime(t *testing.T) {
 		prices  []int
 		want    string // a price, or part of the error
 	}{
-		"three rounds":      {"window: 30m", nil, []int{9000, 3000, 3000, 3001}, "3000.3333333333333"},
-		"a part of a round": {"window: 25m", nil, []int{1000, 2000, 3000}, "2200"},
-		"a gap is skipped":  {"window: 40m", nil, []int{1000, 0, 2000, 6000}, "3000"},
-		"too long a gap":    {"window: 30m", nil, []int{1000, 0, 2000}, "window fills…cover 20m of the last 30m, and it needs 22m30s"},
-		"just too little":   {"window: 40m1s", nil, []int{1, 1, 1}, "cover 30m of the last 40m1s"},
-		"nothing yet":       {"window: 1h", nil, nil, "cover 0s of the last 1h, and it needs 45m"},
-		"an outage":         {"window: 40m", nil, []int{1000, 0, 0, 0, 0, 5000}, "cover 10m of the last 40m"},
-		"longer rounds":     {"window: 40m", was(time.Hour, 5), []int{1000, 0, 0, 0, 0, 5000}, "2000"},
-		"an outage in them": {"window: 40m", was(20*time.Minute, 3), []int{1000, 0, 0, 4000}, "2000"},
-		"an outage after":   {"window: 40m", was(time.Hour, 1), []int{1000, 0, 0, 4000}, "cover 20m of the last 40m"},
-		"shorter rounds":    {"window: 40m", was(time.Minute, 4), []int{1000, 1000, 1000, 5000}, "2000"},
-		"min":               {"window: 20m, min: 2001", nil, []int{1000, 3000}, "2000 is below the configured min"},
-		"max before cap":    {"window: 20m, cap: 1500, max: 1999", nil, []int{1000, 3000}, "2000 is above the configured max"},
-		"cap":               {"window: 20m, cap: 1500", nil, []int{1000, 3000}, "1500"},
+		"three rounds":        {"window: 30m", nil, []int{9000, 3000, 3000, 3001}, "3000.3333333333333"},
+		"a part of a round":   {"window: 25m", nil, []int{1000, 2000, 3000}, "2200"},
+		"a gap is skipped":    {"window: 40m", nil, []int{1000, 0, 2000, 6000}, "3000"},
+		"too long a gap":      {"window: 30m", nil, []int{1000, 0, 2000}, "window fills…cover 20m of the last 30m, and it needs 22m30s"},
+		"just too little":     {"window: 40m1s", nil, []int{1, 1, 1}, "cover 30m of the last 40m1s"},
+		"nothing yet":         {"window: 1h", nil, nil, "cover 0s of the last 1h, and it needs 45m"},
+		"an outage":           {"window: 40m", nil, []int{1000, 0, 0, 0, 0, 5000}, "cover 10m of the last 40m"},
+		"longer rounds":       {"window: 40m", was(time.Hour, 5), []int{1000, 0, 0, 0, 0, 5000}, "2000"},
+		"an outage in them":   {"window: 40m", was(20*time.Minute, 3), []int{1000, 0, 0, 4000}, "2000"},
+		"an outage after":     {"window: 40m", was(time.Hour, 1), []int{1000, 0, 0, 4000}, "cover 20m of the last 40m"},
+		"shorter rounds":      {"window: 40m", was(time.Minute, 4), []int{1000, 1000, 1000, 5000}, "2000"},
+		"min":                 {"window: 20m, min: 2001", nil, []int{1000, 3000}, "2000 is below the configured min"},
+		"max before cap":      {"window: 20m, cap: 1500, max: 1999", nil, []int{1000, 3000}, "2000 is above the configured max"},
+		"cap in another unit": {"window: 20m, cap: 1.2", []int{1000, 3000}, "2000 is more than twice its cap"},
+		"cap":                 {"window: 20m, cap: 1500", nil, []int{1000, 3000}, "1500"},
 	} {
 		r := newRig(t, 10*time.Minute, "AVG-USD: {average: ETH-USD, "+c.keys+"}", c.earlier...)
 		r.EndLoading()

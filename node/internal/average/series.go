@@ -26,6 +26,7 @@ type point struct {
 type window struct {
 	start, end consensus.Round
 	sum        price.Mean
+	capTrial   price.CapTrial
 }
 
 func (s *series) search(round consensus.Round) (index int, found bool) {
