@@ -28,6 +28,9 @@ pairs:
   ACME-USD: {sources: [fund]}
 `
 
+// acmeFeeds is navFeeds for a network that also signs pairs from the exchanges.
+const acmeFeeds = navFeeds + "  ETH-USD: {sources: [kraken]}\n  BTC-USD: {sources: [kraken]}\n"
+
 const navSecrets = " --set FEED_FUND_KEY=k --set FEED_FUND_TOKEN=t --set FEED_ETH_RPC=http://rpc.example"
 
 // newFund creates the network "fund", which shares navFeeds, and enters alpha's directory.
@@ -139,26 +142,26 @@ func ownFeedsAreKept(c *consortiumTest) {
 	c.write("accepted/feeds.yaml", own)
 	c.run(0, "Already installed", "org join ../acme --accept "+fingerprint)
 
-	c.write("../acme/feeds.yaml", navFeeds)
+	c.write("../acme/feeds.yaml", acmeFeeds)
 	c.write("../acme/network.env", c.read("../acme/network.env")+"GP_SHAREDFEEDS=true\n")
 	accept := "org join ../acme --accept " + fingerprintIn(c.run(exitFailure, "", "org join ../acme"))
 	c.run(exitUsage, "accepted/feeds.yaml…move", accept)
 	if got := c.read("accepted/feeds.yaml"); got != own {
 		c.Errorf("got:\n%s\nwant the operator's own file", got)
 	}
-	c.write("accepted/feeds.yaml", navFeeds) // as after an interrupted update
+	c.write("accepted/feeds.yaml", acmeFeeds) // as after an interrupted update
 	c.run(0, "Installed", accept)
 }
 
 func feedsCanBeAddedLater(c *consortiumTest) {
 	before := fingerprintIn(c.run(0, "", "org join ../acme --systemd"+navSecrets))
-	c.write("../acme/feeds.yaml", navFeeds)
+	c.write("../acme/feeds.yaml", acmeFeeds)
 	c.wantText(c.run(0, "Nothing has changed", "org join ../acme"), before, "doesn't cover", "GP_SHAREDFEEDS=true")
 	c.write("../acme/network.env", c.read("../acme/network.env")+"GP_SHAREDFEEDS=true\n")
 	review := c.run(exitFailure, "+ host      https://api.example.com receives FEED_FUND_KEY", "org join ../acme")
 	c.run(0, "restart", "org join ../acme --accept "+fingerprintIn(review))
-	if got := c.loadSettings().Feeds.Pairs(); len(got) != 1 {
-		c.Errorf("the node's feeds file has the pairs %v, want ACME-USD", got)
+	if got := c.loadSettings().Feeds.Pairs(); len(got) != 3 {
+		c.Errorf("the node's feeds file has the pairs %v, want ACME-USD, ETH-USD and BTC-USD", got)
 	}
 }
 
@@ -206,6 +209,7 @@ func TestMemberFeedsReadOnlyVariablesSetAside(t *testing.T) {
 			c.run(0, "", "org join --systemd "+test.network)
 			c.setSettings()
 			t.Setenv("GP_FEEDS", test.feeds)
+			t.Setenv("GP_PAIRS", "ACME-USD")
 			t.Setenv("GP_SIGNERS", test.roster+"/roster.txt")
 			c.write("other.txt", "other\n")
 			t.Setenv("FUND_KEY", "other")

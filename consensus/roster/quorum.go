@@ -55,24 +55,32 @@ func (r *Roster) AtLeast(minimum int) *Roster {
 // generatedComment starts a comment in every roster from 'org new'. Existing rosters contain this exact text.
 const generatedComment = "Edit it with `gossip-price org change`"
 
-// CheckGenerated returns an error if members that were added by hand have outgrown the quorum that 'org new' picked.
-// That is 3 without a line, or a higher one in a single line. 'org change' writes a line, and dates the members it adds.
+// CheckGenerated returns an error if members that were added by hand have outgrown a quorum that nobody chose for them.
+// 'org new' picks 3 without a line, or a higher one in a single line. 'org change' dates the members that it adds, and
+// repeats a quorum that two separate groups could reach.
 func (r *Roster) CheckGenerated() error {
-	first := r.At(time.Time{})
-	members := 0
+	if !r.isGenerated {
+		return nil
+	}
+	first, last := r.At(time.Time{}), r.Periods()[len(r.Periods())-1]
+	quorum, members := first.Quorum, 0
 	switch {
-	case !r.isGenerated:
 	case len(r.quorums) == 0 && first.Quorum == DefaultQuorum:
 		members = r.mostMembers()
+	case len(r.quorums) > 0 && r.quorums[len(r.quorums)-1].From.Before(last.From) && last.CanSplit():
+		quorum, members = last.Quorum, len(last.Members)
 	case len(r.quorums) == 1 && first.Quorum > DefaultQuorum:
 		members = len(first.Members)
 	}
-	if safe := SafeQuorum(min(members, MaxQuorum)); first.Quorum < safe {
-		return fmt.Errorf("a quorum of %d is unsafe for %d members: give the roster the lines quorum=%[1]d and "+
-			"quorum=%[3]d from=TIME, with a future time", first.Quorum, members, safe)
+	if safe := SafeQuorum(min(members, MaxQuorum)); quorum < safe {
+		return fmt.Errorf("a quorum of %d is unsafe for %d members: give the roster the lines quorum=%d and "+
+			"quorum=%d from=TIME, with a future time", quorum, members, first.Quorum, safe)
 	}
 	return nil
 }
+
+// CanSplit reports whether two groups without a common member could each reach the quorum.
+func (t Term) CanSplit() bool { return 2*t.Quorum <= len(t.Members) }
 
 // mostMembers returns the size of the largest period.
 func (r *Roster) mostMembers() (most int) {

@@ -192,7 +192,7 @@ func ReadNetwork(dir string, now time.Time) (Network, error) {
 			"'gossip-price org change --quorum %[2]d'", networkFile, d.quorum, err)
 	}
 	heartbeat, err := d.heartbeat()
-	if err != nil {
+	if err := cmp.Or(d.roster.CheckGenerated(), err); err != nil {
 		return Network{}, fmt.Errorf("read organization: %w", err)
 	}
 	return Network{Name: d.network, Roster: d.roster.Roster, Round: d.interval, Heartbeat: heartbeat}, nil

@@ -62,7 +62,7 @@ func (r RosterText) withMembers(
 func (r RosterText) withQuorum(quorum int, date time.Time) (RosterText, error) {
 	lines := r.lines()
 	added := ""
-	if quorum != r.At(date).Quorum {
+	if term := r.At(date); quorum != term.Quorum || term.CanSplit() {
 		added = roster.QuorumLine{Count: quorum, From: date}.Text()
 	}
 	earlier := slices.DeleteFunc(r.QuorumLines(), func(q roster.QuorumLine) bool { return q.From.After(date) })
