@@ -12,10 +12,8 @@ import (
 )
 
 var (
-	errTrial = errors.New("this network has signed recorded prices, which would pass for live ones: " +
-		"set a new GP_NETWORK, or use a new data directory and database")
-	errLive = errors.New("recorded prices would enter a live network's history: " +
-		"for a trial, set a new GP_NETWORK, or use a new data directory and database")
+	errTrial = errors.New("this network has signed recorded prices, which would pass for live ones: set a new GP_NETWORK")
+	errLive  = errors.New("recorded prices would enter a live network's history: for a trial, set a new GP_NETWORK")
 )
 
 // guard keeps a network's prices either live or recorded, because their signatures don't say which. An exchange's

@@ -1,6 +1,7 @@
 package price
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -55,6 +56,9 @@ func (p Price) Capped(limit Price) (result, uncapped Price) {
 	return limit, p
 }
 
+// ErrCapUnit is the error of a [CapTrial].
+var ErrCapUnit = errors.New("the cap may be in the wrong unit")
+
 // CapTrial tells a cap in the wrong unit from a price that has jumped. A cap has proved itself once the price has been at
 // most twice as high, and from then on replaces any price. The zero value is a cap that has seen no price yet.
 type CapTrial struct{ hasPassed atomic.Bool }
@@ -69,5 +73,5 @@ func (t *CapTrial) Check(p Price, c Cap, now time.Time) error {
 		t.hasPassed.Store(true)
 		return nil
 	}
-	return fmt.Errorf("%s is more than twice its cap of %s, which may be in the wrong unit: move or raise the cap", p, limit)
+	return fmt.Errorf("%s is more than twice its cap of %s, so %w: move or raise it", p, limit, ErrCapUnit)
 }

@@ -127,11 +127,26 @@ pairs: {ACME-USD: {sources: [fund], %s}}`
 	}
 }
 
-func TestGrowingCapOfASourceAppliesFromTheStart(t *testing.T) {
+func TestGrowingCapOfASignedPairsSourceOutlastsARestart(t *testing.T) {
+	t.Parallel()
+	for want, lastSigned := range map[string]time.Time{"1.2": time.Unix(1, 0), "more than twice its cap": {}} {
+		synctest.Test(t, func(t *testing.T) {
+			var body atomic.Value
+			body.Store(`{"p": 115}`)
+			w := newFundMarket(t, "cap: 1.2, cap_growth: 9%, cap_from: 2000-01-01", &body)
+			w.LastSigned = func(price.Pair) time.Time { return lastSigned }
+			w.expect(t, "ACME-USD", want)
+		})
+	}
+}
+
+func TestNoRuleIsSuggestedForACapInTheWrongUnit(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var body atomic.Value
-		body.Store(`{"p": 115}`)
-		newFundMarket(t, "cap: 1.2, cap_growth: 9%, cap_from: 2000-01-01", &body).expect(t, "ACME-USD", "1.2")
+		c := withFeeds(t, source.Config{}, "pairs: {ETH-USD: {sources: [kraken, bitstamp], cap: 1.2}}")
+		w := newTestMarket(t, c, newBooks("kraken bitstamp: ETH-USD=3000").ServeHTTP)
+		if advice := w.Suggest(t.Context(), []price.Quote{w.expect(t, "ETH-USD", "wrong unit")}); len(advice) > 0 {
+			t.Errorf("got the advice %v, want none", advice)
+		}
 	})
 }

@@ -40,7 +40,8 @@ func (l *listing) readPrice(s *feeds.Source, root any, date, now time.Time) (rul
 		return rules.Failed(err), at
 	}
 	// A cap that grows is a rate's, and must outlast a donation to the vault even if the node restarts.
-	if err := l.capTrial.Check(p, s.Cap, now); err != nil && s.Cap.Growth == 0 {
+	isEstablished := s.Cap.Growth > 0 && l.wasSigned
+	if err := l.capTrial.Check(p, s.Cap, now); err != nil && !isEstablished {
 		return rules.Failed(err), at
 	}
 	return resultOfBook(bid, ask, p), at

@@ -23,6 +23,7 @@ func (m *Market) startHaltClock(fd *feed) {
 		if since := cmp.Or(signed, m.Now()); since.After(r.listing.pricedAt) {
 			r.listing.pricedAt = since
 		}
+		r.listing.wasSigned = r.listing.wasSigned || !signed.IsZero()
 	}
 }
 

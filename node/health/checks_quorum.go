@@ -95,7 +95,7 @@ func quorumRules() []Rule {
 		Worst:    Warning,
 		evaluate: checkLivePrices,
 		Meaning:  "This node signs recorded prices, not live market prices.",
-		Remedy:   "Unset GP_PRICEURL for live prices.",
+		Remedy:   "For live prices, unset GP_PRICEURL and set a new GP_NETWORK.",
 	}}
 }
 

@@ -93,7 +93,7 @@ func checkQuorumSize(r *Report) result {
 	if !r.Policy.Open() && quorum < safe {
 		remedy := fmt.Sprintf("Set GP_MINIMUMSIGNERCOUNT=%d on every node.", safe)
 		if r.Policy.Members().Dated() {
-			remedy = fmt.Sprintf("Raise the quorum to %d in the roster file (docs/guides/members.md).", safe)
+			remedy = fmt.Sprintf("Add the line quorum=%d from=TIME, with a future time, to the roster file (docs/guides/members.md).", safe)
 		}
 		return warning("the quorum is too small: %d of %d members, %d recommended",
 			quorum, len(r.term().Members), safe).withRemedy(remedy)

@@ -43,8 +43,8 @@ func (p *parser) checkUnusedEntries(inUse []Feed) {
 		}
 		distance := func(pair price.Pair) int { return levenshtein.Distance(string(pair), string(feed.Pair), nil) }
 		nearest := slices.MinFunc(suspects, func(a, b price.Pair) int { return distance(a) - distance(b) })
-		p.failf(p.entryAt[nearest], "this node doesn't use this entry, but it prices %s, which has none: correct the name, "+
-			"or add the line '%[1]s: {}' under pairs to confirm that it uses GP_SOURCES without limits", feed.Pair)
+		p.failf(p.entryAt[nearest], "this entry is unused, while %s is needed and has none. If the name is misspelled, correct it. "+
+			"Otherwise add the line '%[1]s: {}' under pairs, which means GP_SOURCES and no limits", feed.Pair)
 	}
 }
 
