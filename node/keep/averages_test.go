@@ -54,6 +54,7 @@ func TestLoaderVerifiesRowsAndWaitsForTheDatabase(t *testing.T) {
 		env.Policy.Pairs, env.Policy.Interval = []price.Pair{"AVG-USD", eth}, 10*time.Minute
 		path := filepath.Join(dir, "feeds.yaml")
 		must(os.WriteFile(path, []byte("pairs: {AVG-USD: {average: ETH-USD, window: 80m}}"), 0o600))
+		env.Config.Pairs = env.Policy.Pairs
 		must(env.Config.ReadFeeds(path))
 		journal, err := store.OpenJournal(t.Context(), filepath.Join(dir, "journal.db"), "test", env.Log)
 		must(err)

@@ -99,7 +99,7 @@ func TestAverageWeightsSignedPricesByTime(t *testing.T) {
 		"shorter rounds":      {"window: 40m", was(time.Minute, 4), []int{1000, 1000, 1000, 5000}, "2000"},
 		"min":                 {"window: 20m, min: 2001", nil, []int{1000, 3000}, "2000 is below the configured min"},
 		"max before cap":      {"window: 20m, cap: 1500, max: 1999", nil, []int{1000, 3000}, "2000 is above the configured max"},
-		"cap in another unit": {"window: 20m, cap: 1.2", []int{1000, 3000}, "2000 is more than twice its cap"},
+		"cap in another unit": {"window: 20m, cap: 1.2", nil, []int{1000, 3000}, "2000 is more than twice its cap"},
 		"cap":                 {"window: 20m, cap: 1500", nil, []int{1000, 3000}, "1500"},
 	} {
 		r := newRig(t, 10*time.Minute, "AVG-USD: {average: ETH-USD, "+c.keys+"}", c.earlier...)
