@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/gossip-price/gossip-price/global/price"
@@ -15,12 +17,7 @@ type Thresholds struct {
 }
 
 // Of returns a pair's threshold, in ppm.
-func (t *Thresholds) Of(pair price.Pair) uint64 {
-	if own, found := t.Pairs[pair]; found {
-		return own
-	}
-	return t.Default
-}
+func (t *Thresholds) Of(pair price.Pair) uint64 { return cmp.Or(t.Pairs[pair], t.Default) }
 
 // MedianThresholds returns the lower median of each threshold in the responses, of which there must be at least one.
 // They aren't signed, and one faulty node must not be able to make a relay pay for every round.
@@ -47,7 +44,10 @@ func getThresholds(ctx context.Context, n Node, r *request) (Thresholds, error) 
 	policy := n.Policy()
 	thresholds := Thresholds{Default: policy.DeviationThreshold}
 	if thresholds.Default > 0 { // otherwise the pairs' own don't apply
-		thresholds.Pairs = policy.Thresholds
+		thresholds.Pairs = maps.Clone(policy.Thresholds)
+	}
+	for pair, ppm := range thresholds.Pairs {
+		thresholds.Pairs[pair] = max(ppm, 1) // for a pair that is signed in every round, because 0 would mean the default
 	}
 	return thresholds, r.acquire(ctx, r.queues.memory)
 }

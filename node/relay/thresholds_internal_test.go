@@ -59,7 +59,7 @@ func TestPriceIsPushedIfTheMarketCanPassTheThresholdUnsigned(t *testing.T) {
 		"a lower threshold":          {[]*api.Thresholds{{Default: 1_000}}, "3011.98", "3011.99"},
 		"a fall":                     {[]*api.Thresholds{{Default: 1_000}}, "2988.02", "2988.00"},
 		"the pair's own threshold":   {[]*api.Thresholds{own}, "3000.00", "3000.01"},
-		"an averaged pair":           {[]*api.Thresholds{{Default: 5_000, Pairs: map[price.Pair]uint64{"ETH-USD": 0}}}, "3014.99", "3015.00"},
+		"an averaged pair":           {[]*api.Thresholds{{Default: 5_000, Pairs: map[price.Pair]uint64{"ETH-USD": 1}}}, "3014.99", "3015.00"},
 		"one node of two overstates": {[]*api.Thresholds{{Default: 1 << 63}, {}}, "3014.99", "3015.00"},
 		"one of three understates":   {[]*api.Thresholds{own, {}, own}, "3000.00", "3000.01"},
 	} {
