@@ -67,7 +67,8 @@ func (r *Roster) CheckGenerated() error {
 	switch {
 	case len(r.quorums) == 0 && first.Quorum == DefaultQuorum:
 		members = r.mostMembers()
-	case len(r.quorums) > 0 && r.quorums[len(r.quorums)-1].From.Before(last.From) && last.CanSplit():
+	case len(r.quorums) > 0 && !last.From.IsZero() && last.CanSplit() &&
+		(first.CanSplit() || r.quorums[len(r.quorums)-1].From.Before(last.From)):
 		quorum, members = last.Quorum, len(last.Members)
 	case len(r.quorums) == 1 && first.Quorum > DefaultQuorum:
 		members = len(first.Members)

@@ -382,18 +382,19 @@ func TestReadNetworkRejectsAQuorumThatTheRosterOverrides(t *testing.T) {
 	}
 }
 
-func TestDatedMembersAddedByHandCannotSplitTheQuorum(t *testing.T) {
+func TestMembersAddedByHandAfterAChangeCannotSplitTheQuorum(t *testing.T) {
 	t.Parallel()
-	dir := newOrg(t, 4).Dir
-	change(t, dir, request("node5", "", 0))
-	const from = " from=2027-01-01T00:00:00Z\n"
-	write(t, dir, "roster.txt", read(t, dir)["roster.txt"]+fmt.Sprintf("0x%040d"+from+"0x%040d"+from+"0x%040d"+from, 1, 2, 3))
-	const want = "4 is unsafe for 8 members…quorum=6 from="
-	if _, err := org.ReadNetwork(dir, morning()); !message.Mentions(fmt.Sprint(err), want) {
-		t.Errorf("got the error %v, want %s", err, want)
+	for _, end := range []string{"\n", " from=2027-01-01T00:00:00Z\n"} {
+		dir := newOrg(t, 4).Dir
+		change(t, dir, request("node5", "", 0))
+		write(t, dir, "roster.txt", read(t, dir)["roster.txt"]+fmt.Sprintf("0x%040d%s0x%040d%s0x%040d%s", 1, end, 2, end, 3, end))
+		const want = "4 is unsafe for 8 members…quorum=6 from="
+		if _, err := org.ReadNetwork(dir, morning()); !message.Mentions(fmt.Sprint(err), want) {
+			t.Errorf("with lines that end in %q: got the error %v, want %s", end, err, want)
+		}
 	}
 
-	dir = newOrg(t, 4).Dir
+	dir := newOrg(t, 4).Dir
 	change(t, dir, request("node5 node6 node7", "", 3))
 	if _, err := org.ReadNetwork(dir, morning()); err != nil {
 		t.Errorf("with a quorum that the user chose: got the error %v, want none", err)

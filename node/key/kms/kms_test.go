@@ -143,7 +143,7 @@ func TestOpenRejectsInvalidLocations(t *testing.T) {
 }
 
 // The address is checked first, so the test opens no connection to it.
-func TestCredentialsAreNotSentInPlainTextToAPublicAddress(t *testing.T) {
+func TestCredentialsAreNotSentInPlainTextToAPublicAddress(t *testing.T) { //nolint:paralleltest // it sets the environment
 	for variable, key := range map[string]*kmstest.Key{
 		"AWS_ENDPOINT_URL_KMS": kmstest.AWS(t), "CLOUDSDK_API_ENDPOINT_OVERRIDES_CLOUDKMS": kmstest.Google(t),
 	} {
