@@ -127,15 +127,29 @@ pairs: {ACME-USD: {sources: [fund], %s}}`
 	}
 }
 
-func TestGrowingCapOfASignedPairsSourceOutlastsARestart(t *testing.T) {
+func TestOnlyTheCapOfASignedRateOutlastsARestart(t *testing.T) {
 	t.Parallel()
-	for want, lastSigned := range map[string]time.Time{"1.2": time.Unix(1, 0), "more than twice its cap": {}} {
+	for _, c := range []struct {
+		source     string
+		lastSigned time.Time
+		want       string
+	}{
+		{"rate:ETH", time.Unix(1, 0), "3600"},
+		{"rate:ETH", time.Time{}, "more than twice its cap"},
+		{"rate", time.Unix(1, 0), "more than twice its cap"},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			var body atomic.Value
-			body.Store(`{"p": 115}`)
-			w := newFundMarket(t, "cap: 1.2, cap_growth: 9%, cap_from: 2000-01-01", &body)
-			w.LastSigned = func(price.Pair) time.Time { return lastSigned }
-			w.expect(t, "ACME-USD", want)
+			config := withFeeds(t, source.Config{LastSigned: func(price.Pair) time.Time { return c.lastSigned }}, `
+sources: {rate: {url: "http://api.test/{base}", price: $.p, cap: 1.2}}
+pairs: {LST-USD: {sources: ["`+c.source+`"]}}`)
+			books := newBooks("kraken bitstamp: ETH-USD=3000")
+			newTestMarket(t, config, func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/lst" {
+					fmt.Fprint(w, `{"p": 115}`)
+				} else {
+					books.ServeHTTP(w, r)
+				}
+			}).expect(t, "LST-USD", c.want)
 		})
 	}
 }

@@ -39,9 +39,8 @@ func (l *listing) readPrice(s *feeds.Source, root any, date, now time.Time) (rul
 	if err := cmp.Or(err, haltErr, timeErr, s.Bounds.Check(p)); err != nil {
 		return rules.Failed(err), at
 	}
-	// A cap that grows is a rate's, and must outlast a donation to the vault even if the node restarts.
-	isEstablished := s.Cap.Growth > 0 && l.wasSigned
-	if err := l.capTrial.Check(p, s.Cap, now); err != nil && !isEstablished {
+	// A rate's cap must outlast a donation to the vault even if the node restarts, so that the pair follows its leg.
+	if err := l.capTrial.Check(p, s.Cap, now); err != nil && !l.isKnownRate {
 		return rules.Failed(err), at
 	}
 	return resultOfBook(bid, ask, p), at

@@ -23,7 +23,7 @@ func (m *Market) startHaltClock(fd *feed) {
 		if since := cmp.Or(signed, m.Now()); since.After(r.listing.pricedAt) {
 			r.listing.pricedAt = since
 		}
-		r.listing.wasSigned = r.listing.wasSigned || !signed.IsZero()
+		r.listing.isKnownRate = r.listing.isKnownRate || len(fd.legs) > 0 && !signed.IsZero()
 	}
 }
 

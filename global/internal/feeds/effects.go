@@ -1,6 +1,7 @@
 package feeds
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -30,15 +31,20 @@ func (p *parser) checkEffects() {
 }
 
 // checkUnusedEntries rejects an unused entry beside a pair that has none, because one may be a misspelling of the other.
-// A source's pair key confirms the spelling of the entries that list it.
+// A source's pair key confirms the base of the entries that list it.
 func (p *parser) checkUnusedEntries(inUse []Feed) {
-	confirms := func(ref Ref) bool { return p.file.fixedSource(ref) != nil }
-	suspects := slices.DeleteFunc(slices.Clone(p.file.pairs), func(pair price.Pair) bool {
-		isUsed := slices.ContainsFunc(inUse, func(feed Feed) bool { return feed.Pair == pair })
-		return isUsed || p.listsSources[pair] && slices.ContainsFunc(p.file.entries[pair].Sources, confirms)
+	unused := slices.DeleteFunc(slices.Clone(p.file.pairs), func(pair price.Pair) bool {
+		return slices.ContainsFunc(inUse, func(feed Feed) bool { return feed.Pair == pair })
 	})
+	hasPair := func(ref Ref) bool { return p.file.Source(ref.Name) != nil && p.file.Source(ref.Name).Pair != "" }
 	for _, feed := range inUse {
-		if _, hasEntry := p.file.entry(feed.Pair); hasEntry || len(suspects) == 0 || len(p.problems) == maxProblems {
+		if _, hasEntry := p.file.entry(feed.Pair); hasEntry || len(p.problems) == maxProblems {
+			continue
+		}
+		suspects := slices.DeleteFunc(slices.Clone(unused), func(pair price.Pair) bool {
+			return pair.Base() != feed.Pair.Base() && p.listsSources[pair] && slices.ContainsFunc(p.file.entries[pair].Sources, hasPair)
+		})
+		if len(suspects) == 0 {
 			continue
 		}
 		distance := func(pair price.Pair) int { return levenshtein.Distance(string(pair), string(feed.Pair), nil) }
@@ -88,26 +94,19 @@ func (p *parser) checkLimitsApply(feed Feed) {
 // checkRate checks a source whose price is a factor of a feed's price, such as a staked token's rate. Only the source's
 // own limits apply to that factor.
 func (p *parser) checkRate(ref Ref, feed Feed) {
-	s := p.file.fixedSource(ref)
-	if s == nil {
+	s := p.file.Source(ref.Name)
+	if s == nil || ref.Via == "" && s.Pair == "" { // a leg's source without a pair returns market prices
 		return
 	}
-	switch rate := p.file.entries[s.Pair]; {
+	market := cmp.Or(s.Pair, ref.Market(feed.Pair))
+	switch rate := p.file.entries[market]; {
 	case s.Cap.IsSet():
 	case feed.Cap.IsSet() && ref.Via != "":
 		p.failf(p.entryAt[feed.Pair], "its cap is in %s, but %s returns a rate in %s: move the cap to that source, "+
-			"or cap both if you mean the price in %[1]s", feed.Pair.Quote(), ref.Name, s.Pair.Quote())
+			"or cap both if you mean the price in %[1]s", feed.Pair.Quote(), ref.Name, ref.Via)
 	case rate.Cap.IsSet():
-		p.failf(p.entryAt[s.Pair], "its cap doesn't apply to %s, which also uses %s: put the cap on that source", feed.Pair, ref.Name)
+		p.failf(p.entryAt[market], "its cap doesn't apply to %s, which also uses %s: put the cap on that source", feed.Pair, ref.Name)
 	case rate.Bounds.IsSet() && ref.Via != "" && !s.Bounds.IsSet() && !feed.Bounds.IsSet():
-		p.failf(p.entryAt[s.Pair], "its bounds don't apply to %s, which also uses %s: put them on that source", feed.Pair, ref.Name)
+		p.failf(p.entryAt[market], "its bounds don't apply to %s, which also uses %s: put them on that source", feed.Pair, ref.Name)
 	}
-}
-
-// fixedSource returns the custom source that ref names, or nil unless that serves only one pair.
-func (f *File) fixedSource(ref Ref) *Source {
-	if s := f.Source(ref.Name); s != nil && s.Pair != "" {
-		return s
-	}
-	return nil
 }

@@ -56,6 +56,9 @@ func TestUnusedEntryIsRejectedBesideAPairWithoutOne(t *testing.T) {
 		{acmeFund, "ACME-USD: {sources: [fund]}", "ETH-USD", ""},
 		{"", "DAI-USD: {cap: 1.04}", "DAI-USD ETH-USD", ""},
 	})
+	s := directSettings()
+	s.Defaults = feeds.Defaults([]string{"rate:ETH", "kraken"}, "first", 0)
+	expectProblems(t, s, []fileCase{{rate, `LST-UDS: {sources: ["rate:ETH"], max: 9}`, "LST-USD", "pairs.LST-UDS…'LST-USD: {}'"}})
 }
 
 func TestSourceThatMissesItsPairIsRejected(t *testing.T) {
@@ -64,7 +67,6 @@ func TestSourceThatMissesItsPairIsRejected(t *testing.T) {
 	expectProblems(t, directSettings(), []fileCase{
 		{acmeFund, "", "ACME-USD", otherCoin},
 		{acmeFund, "ACME-USD: {max: 200}", "ACME-USD", otherCoin},
-		{acmeFund, `ACME-UDS: {sources: ["fund:USD"]}`, "ACME-USD", otherCoin},
 		{anyFund, "", "ACME-USD", "'ACME-USD: {sources: [fund]}'"},
 		{rate, "LST-ETH: {sources: [rate]}", "LST-ETH LST-USD", "'LST-USD: {sources: [rate:ETH]}'"},
 		{acmeFund, "ACME-USD: {sources: [fund], symbols: {fund: X}}", "ACME-USD", "symbols.fund it has no effect"},
@@ -86,6 +88,11 @@ func TestLimitThatMissesARateIsRejected(t *testing.T) {
 		{rate, staked + ", LST-ETH: {sources: [rate], cap: 1.2}", "LST-USD", "pairs.LST-ETH its cap doesn't apply to LST-USD"},
 		{rate, staked + ", LST-ETH: {sources: [rate], cap: 1.2}", "LST-USD LST-ETH", "pairs.LST-ETH its cap doesn't apply"},
 		{rate, staked + ", LST-ETH: {sources: [rate], max: 1.2}", "LST-USD LST-ETH", "pairs.LST-ETH its bounds don't apply"},
+		{anyFund, `LST-USD: {sources: ["fund:ETH"], cap: 1.2}`, "LST-USD", "pairs.LST-USD its cap is in USD…rate in ETH"},
+		{
+			strings.Replace(anyFund, "{base}", "{base}/{quote}", 1), `LST-USD: {sources: ["fund:ETH"]}, LST-ETH: {sources: [fund], cap: 1.2}`,
+			"LST-USD LST-ETH", "pairs.LST-ETH its cap doesn't apply",
+		},
 		{rate, staked + ", ETH-USD: {cap: 1.2}", "LST-USD", "pairs.ETH-USD its cap has no effect"},
 		{
 			rate + wrapper, `LST-ETH: {sources: [rate], cap: 1.2}, WLST-ETH: {sources: ["wrapper:LST"]}`, "LST-ETH WLST-ETH",
