@@ -127,21 +127,13 @@ pairs: {ACME-USD: {sources: [fund], %s}}`
 	}
 }
 
-func TestOnlyTheCapOfASignedRateOutlastsARestart(t *testing.T) {
+func TestOnlyTheCapOfARateAppliesAtAnyDistanceFromTheStart(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		source     string
-		lastSigned time.Time
-		want       string
-	}{
-		{"rate:ETH", time.Unix(1, 0), "3600"},
-		{"rate:ETH", time.Time{}, "more than twice its cap"},
-		{"rate", time.Unix(1, 0), "more than twice its cap"},
-	} {
+	for ref, want := range map[string]string{"rate:ETH": "3600", "rate": "more than twice its cap"} {
 		synctest.Test(t, func(t *testing.T) {
-			config := withFeeds(t, source.Config{LastSigned: func(price.Pair) time.Time { return c.lastSigned }}, `
+			config := withFeeds(t, source.Config{}, `
 sources: {rate: {url: "http://api.test/{base}", price: $.p, cap: 1.2}}
-pairs: {LST-USD: {sources: ["`+c.source+`"]}}`)
+pairs: {LST-USD: {sources: ["`+ref+`"]}}`)
 			books := newBooks("kraken bitstamp: ETH-USD=3000")
 			newTestMarket(t, config, func(w http.ResponseWriter, r *http.Request) {
 				if r.URL.Path == "/lst" {
@@ -149,7 +141,7 @@ pairs: {LST-USD: {sources: ["`+c.source+`"]}}`)
 				} else {
 					books.ServeHTTP(w, r)
 				}
-			}).expect(t, "LST-USD", c.want)
+			}).expect(t, "LST-USD", want)
 		})
 	}
 }

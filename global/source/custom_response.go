@@ -40,7 +40,7 @@ func (l *listing) readPrice(s *feeds.Source, root any, date, now time.Time) (rul
 		return rules.Failed(err), at
 	}
 	// A rate's cap must outlast a donation to the vault even if the node restarts, so that the pair follows its leg.
-	if err := l.capTrial.Check(p, s.Cap, now); err != nil && !l.isKnownRate {
+	if err := l.capTrial.Check(p, s.Cap, now); err != nil && !l.isRate {
 		return rules.Failed(err), at
 	}
 	return resultOfBook(bid, ask, p), at

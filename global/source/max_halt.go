@@ -23,7 +23,6 @@ func (m *Market) startHaltClock(fd *feed) {
 		if since := cmp.Or(signed, m.Now()); since.After(r.listing.pricedAt) {
 			r.listing.pricedAt = since
 		}
-		r.listing.isKnownRate = r.listing.isKnownRate || len(fd.legs) > 0 && !signed.IsZero()
 	}
 }
 
