@@ -142,10 +142,11 @@ func insertPrice(t *testing.T, address string) {
 func decimalsFixedKept(t *testing.T, address string) {
 	createFixed(t, address)
 	before := describeSchema(t, address)
-	if statements := withoutComments(apply(t, address)); len(statements) != 2 {
-		t.Errorf("ran %q, want only the vacuum settings and the index for candles", statements)
+	if statements := withoutComments(apply(t, address)); len(statements) != 3 {
+		t.Errorf("ran %q, want only the table price_kinds, the vacuum settings and the index for candles", statements)
 	}
-	do(t, address, "DROP INDEX prices_candles; DELETE FROM pg_description WHERE objoid IN ('prices'::regclass, 'price_store'::regclass); "+
+	do(t, address, "DROP TABLE price_kinds; DROP INDEX prices_candles; "+
+		"DELETE FROM pg_description WHERE objoid IN ('prices'::regclass, 'price_store'::regclass); "+
 		"ALTER TABLE prices RESET (autovacuum_vacuum_insert_scale_factor, autovacuum_vacuum_insert_threshold)")
 	if after := describeSchema(t, address); after != before {
 		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
