@@ -36,7 +36,8 @@ func TestPartitionedTableStaysUsable(t *testing.T) {
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
 		owner, connection := r.restoreDatabase(t, "partitioned/postgres.sql")
 		statements, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner})
-		statements = slices.DeleteFunc(statements, func(s string) bool { return strings.HasPrefix(s, "COMMENT ON ") })
+		leavesPrices := func(s string) bool { return strings.HasPrefix(s, "COMMENT ON ") || strings.Contains(s, "price_kinds") }
+		statements = slices.DeleteFunc(statements, leavesPrices)
 		changes := []string{"CREATE OR REPLACE FUNCTION", "autovacuum_vacuum_insert", `CREATE INDEX "prices_candles"`}
 		if r.since(fifthRelease) { // it has today's function
 			changes = changes[1:]
