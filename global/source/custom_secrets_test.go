@@ -17,6 +17,8 @@ func TestSourceSendsNoSecretInPlainTextToAPublicAddress(t *testing.T) {
 	for _, keys := range []string{
 		api + `?k=${KEY}"`,
 		api + `?apikey=hunter2"`,
+		api + `?k=hunter2"`,
+		api + `", body: '{"k": "hunter2"}'`,
 		api + `", headers: {X-Client: "${KEY}"}`,
 		api + `", headers: {Authorization: "Bearer hunter2"}`,
 		api + `", headers: {X-Client: hunter2}`,
@@ -43,7 +45,7 @@ func TestSourceWithoutASecretNeedsNoTLS(t *testing.T) {
 	t.Parallel()
 	c := withFeeds(t, source.Config{}, `
 sources:
-  fund: {url: "http://192.0.2.7/v1/nav", headers: {Accept: "*/*"}, body: '{"token": "{BASE}"}', price: $.p}
+  fund: {url: "http://192.0.2.7/v1/nav", headers: {Accept: "*/*"}, pair: ACME-USD, price: $.p}
 pairs:
   ACME-USD: {sources: [fund]}`)
 	if c.Feeds.Source("fund").HasSecret() {

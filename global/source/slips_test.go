@@ -198,7 +198,7 @@ func TestOneSlipNeverChangesASignedPrice(t *testing.T) {
 	if got := signedPrices(t, toYAML(validBlocks())); !maps.Equal(got, want) {
 		t.Fatalf("the valid file gives %v, want %v", got, want)
 	}
-	// Each of these leaves a file that somebody could have meant. docs/reference/feeds.md lists them.
+	// These slips leave a valid file with another meaning. docs/reference/feeds.md lists them.
 	unnoticeable := []*regexp.Regexp{
 		regexp.MustCompile(`^(missing|moved) [\w-]+\.(cap|max|time|halt_if)\b`), // only under stress
 		regexp.MustCompile(`^(missing|moved) (fx\.invert|staking\.decimals)\b`),

@@ -15,7 +15,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/evmrpc"
 	"github.com/gossip-price/gossip-price/global/input"
-	"github.com/gossip-price/gossip-price/global/transport"
 )
 
 // Request is what to send to a custom source. It may contain secrets, and URL and Body may contain placeholders.
@@ -39,8 +38,8 @@ func (s *Source) Request() (Request, error) {
 	return r, cmp.Or(urlErr, err)
 }
 
-// HasSecret reports whether the source's requests have a secret that their URL and headers may not give away: a variable,
-// a provider's own header, a credential in the body, or the path of an RPC. It is false for a nil Source.
+// HasSecret reports whether the source's requests may have a secret: a variable, a query, a body, a provider's own header
+// or the path of an RPC. A literal key can have any name and length. It is false for a nil Source.
 func (s *Source) HasSecret() bool {
 	if s == nil {
 		return false
@@ -48,8 +47,9 @@ func (s *Source) HasSecret() bool {
 	isOwn := func(header string) bool {
 		return !slices.Contains([]string{"Accept", "Content-Type", "Host", "User-Agent"}, header)
 	}
-	return secret.MatchString(fmt.Sprint(s.template)) || slices.ContainsFunc(slices.Collect(maps.Keys(s.template.Header)), isOwn) ||
-		transport.LooksSecret(s.template.Body) || s.kind != apiSource && evmrpc.MayHaveKey(s.template.URL)
+	r := s.template
+	return secret.MatchString(fmt.Sprint(r)) || strings.Contains(r.URL, "?") || r.Body != "" ||
+		slices.ContainsFunc(slices.Collect(maps.Keys(r.Header)), isOwn) || s.kind != apiSource && evmrpc.MayHaveKey(r.URL)
 }
 
 // origin matches the part of a URL before its path.
