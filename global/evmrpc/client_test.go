@@ -105,3 +105,24 @@ func TestFeeHistoryIgnoresUnusedFields(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+// An OP Stack receipt has the operator fee's parameters, but not the fee.
+func TestReceiptIncludesRollupFees(t *testing.T) {
+	t.Parallel()
+	const isthmus, jovian = `"operatorFeeScalar":"0xf4240","operatorFeeConstant":"0x7"`, `"operatorFeeScalar":"0x3","operatorFeeConstant":"0x7"`
+	for fields, want := range map[string]int64{
+		isthmus:                                         100_007,
+		isthmus + `,"daFootprintGasScalar":null`:        100_007,
+		isthmus + `,"l1Fee":"0x20"`:                     100_039,
+		isthmus + `,"l1Fee":"?"`:                        100_007,
+		jovian + `,"daFootprintGasScalar":"0x190"`:      30_000_007,
+		jovian + `,"daFootprintGasScalar":"0x0"`:        30_000_007,
+		`"l1Fee":"0x20","daFootprintGasScalar":"0x190"`: 32,
+		`"l1Fee":"0x20","operatorFeeScalar":"-0xf4240","operatorFeeConstant":"0x7"`: 39,
+	} {
+		r, err := returning(t, `{"status":"0x1","gasUsed":"0x186a0",`+fields+`}`).Receipt(t.Context(), common.Hash{})
+		if err != nil || r.RollupFee.Int64() != want {
+			t.Errorf("receipt with %s: got %v and error %v, want a fee of %d", fields, r, err, want)
+		}
+	}
+}

@@ -36,23 +36,38 @@ func MayHaveKey(url string) bool {
 	return strings.Count(strings.TrimRight(url, "/"), "/") > len("//") || strings.Contains(url, "?")
 }
 
-// Over returns a connection that sends its requests to url through client.
+// Over returns a connection that sends its requests to url through client. It honors Retry-After.
 func Over(client *http.Client, url string) Connection {
+	return &endpoint{client: client, url: url, holds: holds{until: map[string]time.Time{}}}
+}
+
+type endpoint struct {
+	client *http.Client
+	url    string
+	holds  holds
+}
+
+// CallContext implements Connection.
+func (e *endpoint) CallContext(ctx context.Context, result any, method string, params ...any) error {
+	if err := e.holds.check(method); err != nil {
+		return err
+	}
 	return Post(func(ctx context.Context, body []byte) (int, []byte, error) {
-		request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
+		request, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, bytes.NewReader(body))
 		if err != nil {
 			return 0, nil, err
 		}
 		request.Header.Set("Accept", "application/json")
 		request.Header.Set("Content-Type", "application/json")
-		response, err := client.Do(request)
+		response, err := e.client.Do(request)
 		if err != nil {
 			return 0, nil, err
 		}
 		defer response.Body.Close()
+		e.holds.note(method, response)
 		content, err := io.ReadAll(response.Body)
 		return response.StatusCode, content, err
-	})
+	}).CallContext(ctx, result, method, params...)
 }
 
 func newHTTPClient(timeout time.Duration, hasSecret bool) *http.Client {

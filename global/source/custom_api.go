@@ -62,7 +62,7 @@ func dateOf(header http.Header, now time.Time) time.Time {
 
 // sentAt returns when the origin server sent a response, which may have been in a cache since.
 func sentAt(header http.Header, now time.Time) time.Time {
-	at := now.Add(-parseSeconds(header.Get("Age")))
+	at := now.Add(-transport.Seconds(header.Get("Age")))
 	if date, err := http.ParseTime(header.Get("Date")); err == nil && date.Before(at) {
 		return date
 	}

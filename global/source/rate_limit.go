@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
-	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/global/input"
@@ -84,18 +83,4 @@ var rateLimitText = regexp.MustCompile(`(?i)too many requests|rate limit|too fre
 // with status 200.
 func isRateLimited(status int, body []byte) bool {
 	return status == http.StatusTooManyRequests || rateLimitText.Match(body)
-}
-
-// retryAfter returns the wait requested by the Retry-After header, capped at maxRetryAfter. A date is
-// measured from the response's Date header if there is one, because the two clocks may differ.
-func retryAfter(header http.Header, now time.Time) time.Duration {
-	text := strings.TrimSpace(header.Get("Retry-After"))
-	until, err := http.ParseTime(text)
-	if err != nil {
-		return min(parseSeconds(text), maxRetryAfter)
-	}
-	if date, err := http.ParseTime(header.Get("Date")); err == nil {
-		now = date
-	}
-	return min(max(until.Sub(now), 0), maxRetryAfter)
 }

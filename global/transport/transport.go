@@ -1,5 +1,5 @@
-// Package transport owns the rules for outgoing connections: it keeps secrets off public networks, and long-running HTTP
-// clients from getting stuck on a bad connection. It may use only the standard library.
+// Package transport owns the rules for outgoing connections: it keeps secrets off public networks, keeps long-running
+// HTTP clients from getting stuck on a bad connection, and reads Retry-After. It may use only the standard library.
 //
 // This package is implementation, and its exported names may change. Applications start at
 // [github.com/gossip-price/gossip-price/node/client].
