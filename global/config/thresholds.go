@@ -3,7 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -16,8 +15,8 @@ import (
 // otherPairs is the map key of the general threshold, which applies to every pair that isn't listed.
 const otherPairs price.Pair = ""
 
-// thresholds parses a list such as 0.5%,USDC-USD=0.1%. A pair that isn't in pairs causes only a warning, because
-// removing a pair from GP_PAIRS in an emergency must not keep the relay from starting.
+// thresholds parses a list such as 0.5%,USDC-USD=0.1%. It rejects a pair that isn't in pairs, because
+// a misspelled pair would otherwise get the general threshold.
 func (p *parser) thresholds(v *variable, pairs []price.Pair) (general uint64, byPair map[price.Pair]uint64) {
 	if ppm, err := feeds.ParsePPM(v.text); err == nil { // not a list, whatever commas and spaces it has
 		return ppm, nil
@@ -30,6 +29,8 @@ func (p *parser) thresholds(v *variable, pairs []price.Pair) (general uint64, by
 			return 0, err
 		case isDuplicate && pair == otherPairs:
 			return 0, errors.New("want only one percentage without a pair, as in 0.5%,USDC-USD=0.1%")
+		case pair != otherPairs && len(pairs) > 0 && !slices.Contains(pairs, pair):
+			return 0, fmt.Errorf("the relay doesn't push %s; correct its spelling, remove it, or add it to GP_PAIRS", pair)
 		case isDuplicate:
 			return 0, fmt.Errorf("duplicate pair: want only one threshold for %s", pair)
 		}
@@ -41,12 +42,6 @@ func (p *parser) thresholds(v *variable, pairs []price.Pair) (general uint64, by
 		general, _ = feeds.ParsePPM(v.tag.Get("defaultValue")) // never fails
 	}
 	delete(byPair, otherPairs)
-	for _, pair := range slices.Sorted(maps.Keys(byPair)) {
-		if !slices.Contains(pairs, pair) {
-			p.warnf("%s: the threshold of %s is unused, because that pair is not in GP_PAIRS. "+
-				"Correct its spelling, or remove it", v.name, pair)
-		}
-	}
 	return general, byPair
 }
 

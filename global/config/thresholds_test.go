@@ -70,6 +70,7 @@ func TestRelayThresholdRejectsInvalidLists(t *testing.T) { //nolint:paralleltest
 		"0.5%,USDC-USD=":             `"USDC-USD="…want a percentage`,
 		"0.5%,USDC-USD:0.1%":         `"USDC-USD:0.1%"…USDC-USD=0.1%`,
 		"0.5%,USDC=0.1%":             `"USDC=0.1%"…want a pair`,
+		"0.5%,UDSC-USD=0.1%":         "doesn't push UDSC-USD…GP_PAIRS",
 		"=0.1%":                      "want a pair",
 		"USDC-USD=1,250%":            "ambiguous",
 		"USDC-USD=1, 5%":             "want a percentage",
@@ -84,14 +85,5 @@ func TestRelayThresholdRejectsInvalidLists(t *testing.T) { //nolint:paralleltest
 			strings.Count(err.Error(), "\n") != 1 {
 			t.Errorf("%q: got %v, want one error that mentions %q", text, err, want)
 		}
-	}
-}
-
-// The pair may be misspelled, or have been removed from GP_PAIRS in an emergency.
-func TestRelayThresholdOfOtherPairIsAWarning(t *testing.T) { //nolint:paralleltest // sets environment variables
-	c, _, err := loadThresholds(t, "0.5%,UDSC-USD=0.1%,ETH-USD=1%")
-	got := c.Warnings()
-	if err != nil || len(got) != 1 || !message.Mentions(got[0], "GP_RELAYTHRESHOLD…UDSC-USD…GP_PAIRS") {
-		t.Errorf("got warnings %q (error: %v), want one about UDSC-USD", got, err)
 	}
 }
