@@ -166,17 +166,16 @@ measure_start() {
   costliest_modules "$tmp/cold.json"
 }
 
-# replay_fees runs the checkout's replay on the release's bidding code, and then on its own: replay_fees DIRECTORY
+# replay_fees replays recorded fees with the release's bidding code, and then with the checkout's: replay_fees DIRECTORY
 replay_fees() {
   local package=node/relay/internal/sender test='^TestBiddingMatchesOrBeatsBaseline$' commit baseline
   commit=$(latest_release)
   baseline=$(scripts/checkout.sh "$commit")
   tmp=$(mktemp -d -p /dev/shm) # every bid syncs the spending file
   trap 'rm -rf "$tmp"' EXIT
-  printf '{"Replace": {"%s": "%s"}}' {"$baseline","$PWD"}/$package/replay_test.go >"$tmp/overlay.json"
   export TEST_FEES=$1 TEST_FEES_SCRATCH=$tmp
   say "comparing the checkout with $commit"
-  (cd "$baseline" && TEST_FEES_IS_BASELINE=1 measure "$test" -vet=off -overlay "$tmp/overlay.json" ./$package)
+  (cd "$baseline" && TEST_FEES_IS_BASELINE=1 measure "$test" ./$package)
   measure "$test" ./$package
 }
 

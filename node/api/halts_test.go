@@ -18,7 +18,7 @@ import (
 func TestHaltedPairsBelievesTheMajority(t *testing.T) {
 	t.Parallel()
 	responses := map[string]string{
-		"/halted":  `{"pairs": ["EUR-USD"]}`,
+		"/halted":  `{"pairs": ["EUR-USD"], "filling": ["EUR-USD"]}`,
 		"/repeats": `{"pairs": ["EUR-USD", "GBP-USD", "EUR-USD"]}`,
 		"/open":    `{"pairs": []}`,
 	}
@@ -35,8 +35,8 @@ func TestHaltedPairsBelievesTheMajority(t *testing.T) {
 		for state := range strings.FieldsSeq(states) {
 			nodes = append(nodes, api.NewClient(server.URL+"/"+state))
 		}
-		if got := api.HaltedPairs(t.Context(), nodes)["EUR-USD"]; got != want {
-			t.Errorf("with the nodes %q, halted is %t, want %t", states, got, want)
+		if halted, filling := api.HaltedPairs(t.Context(), nodes); halted["EUR-USD"] != want || filling["EUR-USD"] != want {
+			t.Errorf("with the nodes %q, halted is %v and filling is %v, want EUR-USD in both: %t", states, halted, filling, want)
 		}
 	}
 }
@@ -45,7 +45,7 @@ func TestHaltedPairsBelievesTheMajority(t *testing.T) {
 type restartedInHalt struct{ *fake }
 
 func (restartedInHalt) Latest(price.Pair) (history.Latest, error) {
-	return history.Latest{Halted: true}, api.ErrNotFound
+	return history.Latest{Halted: true, Filling: true}, api.ErrNotFound
 }
 
 func (n restartedInHalt) PriceAt(context.Context, price.Pair, time.Time) (consensus.Row, error) {
@@ -59,7 +59,7 @@ func TestHaltedPairIsServedAfterARestart(t *testing.T) {
 	for target, wants := range map[string][]string{
 		"/v1/prices/latest": {`"halted":true`, node.rows[0].ID.String()},
 		"/v1/pairs":         {`"halted":true`},
-		"/v1/halts":         {string(node.rows[0].Pair)},
+		"/v1/halts":         {`"pairs":["` + string(node.rows[0].Pair), `"filling":["` + string(node.rows[0].Pair)},
 	} {
 		for _, want := range wants {
 			if got := get(target).Body.String(); !strings.Contains(got, want) {

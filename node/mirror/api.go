@@ -36,6 +36,7 @@ type service struct {
 	mu         sync.Mutex                   // guards the fields below
 	latest     map[price.Pair]consensus.Row // the newest valid row of each pair
 	halted     map[price.Pair]bool          // according to the sources
+	filling    map[price.Pair]bool          // likewise
 	thresholds *api.Thresholds              // according to the sources; nil until one reports them
 	roster     health.Check
 	timing     store.Pace
@@ -91,7 +92,8 @@ func (s *service) querySources(ctx context.Context) {
 			nodes = append(nodes, src.client)
 		}
 	}
-	halted, roster := api.HaltedPairs(ctx, nodes), api.CheckRoster(ctx, nodes, s.mirror.policy.Dated)
+	halted, filling := api.HaltedPairs(ctx, nodes)
+	roster := api.CheckRoster(ctx, nodes, s.mirror.policy.Dated)
 	thresholds := api.GetFromAll[api.Thresholds](ctx, nodes, "/v1/thresholds")
 	s.mu.Lock()
 	if len(thresholds) > 0 {
@@ -100,7 +102,7 @@ func (s *service) querySources(ctx context.Context) {
 	if roster != s.roster && roster.State != health.OK {
 		s.log.Warn("check the roster", "reason", roster.Detail, "remedy", roster.Remedy)
 	}
-	s.halted, s.roster = halted, roster
+	s.halted, s.filling, s.roster = halted, filling, roster
 	s.mu.Unlock()
 	s.stalled.Set(global.OneIf(s.isStalled(ctx, nodes)))
 }
@@ -161,13 +163,13 @@ func (s *service) Latest(pair price.Pair) (history.Latest, error) {
 	row, found := s.latest[pair]
 	if !found && s.halted[pair] {
 		err := fmt.Errorf("%w: %s is halted, and this mirror has no price for it", api.ErrNotFound, pair)
-		return history.Latest{Halted: true}, err
+		return history.Latest{Halted: true, Filling: s.filling[pair]}, err
 	}
 	if !found {
 		return history.Latest{}, fmt.Errorf("%w: this mirror has no price for %s yet", api.ErrNotFound, pair)
 	}
 	latest := history.LatestOf(&policy, row, time.Now())
-	latest.Stored, latest.Halted = true, s.halted[pair]
+	latest.Stored, latest.Halted, latest.Filling = true, s.halted[pair], s.filling[pair]
 	return latest, nil
 }
 

@@ -147,10 +147,11 @@ func TestMirrorReportsAHaltBeforeThePairsFirstPrice(t *testing.T) {
 	t.Parallel()
 	s := serviceOf(t, storetest.NewNetwork(t, "acme", 1, 1))
 	s.halted = map[price.Pair]bool{"EUR-USD": true}
+	s.filling = s.halted
 	for pair, want := range map[price.Pair]bool{"EUR-USD": true, "ETH-USD": false} {
 		latest, err := s.Latest(pair)
 		saysHalted := strings.Contains(fmt.Sprint(err), " is halted")
-		if !errors.Is(err, api.ErrNotFound) || saysHalted != want || latest.Halted != want {
+		if !errors.Is(err, api.ErrNotFound) || saysHalted != want || latest.Halted != want || latest.Filling != want {
 			t.Errorf("%s: got halted %t and the error %v, want not found and halted %t", pair, latest.Halted, err, want)
 		}
 	}

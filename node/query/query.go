@@ -38,7 +38,7 @@ type Reader struct {
 }
 
 // Latest returns a pair's current price from memory. An empty pair means the alphabetically first pair in
-// GP_PAIRS. Errors wrap api.ErrNotFound, and come with a result in which only Halted is set.
+// GP_PAIRS. Errors wrap api.ErrNotFound, and come with a result in which only Halted and Filling are set.
 func (r *Reader) Latest(pair price.Pair) (history.Latest, error) {
 	if pair == "" {
 		pair = r.Policy.Pairs[0]

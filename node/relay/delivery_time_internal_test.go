@@ -32,7 +32,7 @@ func TestDeliveryTimeScalesWithChainAndLoad(t *testing.T) {
 		{12, 0, 10, 3, 1000, 600},
 	} {
 		keys := forge.Keys(t, test.relays)
-		r := &Relay{Options: Options{Key: keys[0]}}
+		r := &lane{Relay: &Relay{Options: Options{Key: keys[0]}}}
 		r.Pairs = storetest.Pairs(test.pairs)
 		r.Others = forge.Addresses(keys)
 		for number := range 3 {

@@ -26,7 +26,8 @@ const (
 	apiKey  = "0123456789abcdef"
 	testURL = "http://rpc.test/v3/" + apiKey
 
-	sendMethod = "eth_sendRawTransaction"
+	sendMethod    = "eth_sendRawTransaction"
+	receiptMethod = "eth_getTransactionReceipt"
 )
 
 // call is a JSON-RPC request.
@@ -35,8 +36,8 @@ type call struct {
 	Method string
 	Params []json.RawMessage
 
-	ctx     context.Context
-	backend *backend
+	ctx   context.Context
+	world *world
 }
 
 // rpcResponse is a JSON-RPC response or, if status is set, a raw HTTP response.
@@ -44,8 +45,9 @@ type rpcResponse struct {
 	Result json.RawMessage `json:"result,omitempty"`
 	Error  *rpcError       `json:"error,omitempty"`
 
-	status int
-	body   string
+	status     int
+	body       string
+	retryAfter string
 }
 
 type rpcError struct {
@@ -62,7 +64,7 @@ func (c *call) pass() rpcResponse {
 	}
 	var a rpcResponse
 	var err error
-	c.backend.outside(func() { err = c.backend.raw.Call(&a.Result, c.Method, params...) })
+	c.world.backend.outside(func() { err = c.world.backend.raw.Call(&a.Result, c.Method, params...) })
 	if rejected, ok := errors.AsType[rpc.Error](err); ok {
 		a.Error = &rpcError{Code: rejected.ErrorCode(), Message: rejected.Error()}
 	}
@@ -192,6 +194,13 @@ func (f *fakeRPC) received(method string) []*call {
 	return slices.DeleteFunc(slices.Clone(f.calls), func(c *call) bool { return c.Method != method })
 }
 
+// requests returns the number of calls so far.
+func (f *fakeRPC) requests() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.calls)
+}
+
 // sent returns all transactions so far, including rejected ones.
 func (f *fakeRPC) sent() (all []*types.Transaction) {
 	for _, c := range f.received(sendMethod) {
@@ -201,7 +210,7 @@ func (f *fakeRPC) sent() (all []*types.Transaction) {
 }
 
 func (f *fakeRPC) RoundTrip(request *http.Request) (*http.Response, error) {
-	c := &call{ctx: request.Context(), backend: f.world.backend}
+	c := &call{ctx: request.Context(), world: f.world}
 	if err := json.NewDecoder(request.Body).Decode(c); err != nil {
 		return nil, err
 	}
@@ -215,6 +224,7 @@ func (f *fakeRPC) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	response := httptest.NewRecorder()
 	if a.status != 0 {
+		response.Header().Set("Retry-After", a.retryAfter)
 		response.WriteHeader(a.status)
 		_, _ = response.WriteString(a.body)
 		return response.Result(), nil

@@ -3,7 +3,6 @@ package relay
 import (
 	"encoding/json"
 	"maps"
-	"math"
 	"strconv"
 	"testing"
 	"time"
@@ -22,45 +21,6 @@ func withReceiptFields(fields map[string]any) rpcHandler {
 		}
 		return result(receipt)
 	})
-}
-
-// An OP Stack receipt has the operator fee's parameters, but not the fee. The daily limit is 1 ETH.
-func TestSpendingIncludesOperatorFee(t *testing.T) {
-	skip.UnlessSlow(t)
-	t.Parallel()
-	const (
-		scalar   = "operatorFeeScalar"
-		constant = "operatorFeeConstant"
-		jovian   = "daFootprintGasScalar"
-		million  = "0xf4240"
-	)
-	for name, test := range map[string]struct {
-		fields map[string]any
-		want   float64 // wei, for 100,000 gas
-	}{
-		"Isthmus":            {map[string]any{scalar: million, constant: "0x7"}, 100_007},
-		"Isthmus with null":  {map[string]any{scalar: million, constant: "0x7", jovian: nil}, 100_007},
-		"Jovian":             {map[string]any{scalar: "0x3", constant: "0x7", jovian: "0x190"}, 30_000_007},
-		"Jovian with zero":   {map[string]any{scalar: "0x3", constant: "0x7", jovian: "0x0"}, 30_000_007},
-		"Jovian without fee": {map[string]any{"l1Fee": "0x20", jovian: "0x190"}, 32},
-		"with a data fee":    {map[string]any{"l1Fee": "0x20", scalar: million, constant: "0x7"}, 100_039},
-		"invalid data fee":   {map[string]any{"l1Fee": "?", scalar: million, constant: "0x7"}, 100_007},
-		"negative scalar":    {map[string]any{"l1Fee": "0x20", scalar: "-0xf4240", constant: "0x7"}, 39},
-		"both fees absurd":   {map[string]any{"l1Fee": "0xffffffffffffffff", constant: "0xffffffffffffffff"}, 1e17},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			with(t, func(w *world) {
-				fields := map[string]any{"gasUsed": "0x186a0", "effectiveGasPrice": "0x0"}
-				maps.Copy(fields, test.fields)
-				r := w.startWithRPC(withReceiptFields(fields))
-				w.deliver("3000", r)
-				if got := math.Round(r.gauge("spent") * 1e18); got != test.want {
-					w.t.Errorf("receipt with %v: got %.0f wei, want %.0f", test.fields, got, test.want)
-				}
-			})
-		})
-	}
 }
 
 // chargingGasLimit imitates Monad, whose receipts report the whole gas limit as used.

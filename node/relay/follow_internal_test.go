@@ -23,7 +23,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -81,13 +80,13 @@ func followUntil(t *testing.T, node http.Handler, pairs []price.Pair, done func(
 	server := httptest.NewServer(node)
 	defer server.Close()
 	log := new(logBuffer)
-	r := New(Options{
+	r := newOffline(Options{
 		Relay:   config.Relay{Pairs: pairs, AllPairs: true},
 		Log:     slog.New(slog.NewTextHandler(log, nil)),
 		Metrics: prometheus.NewRegistry(),
 	})
 	terms := []contracts.Term{{Term: parseTerm(t, "3abcd")}}
-	r.cache.SetRules(cache.Rules{Network: "test", Contract: contracts.Settings{Terms: terms, MaxAge: time.Hour}})
+	r.lanes[0].pretendSettings(contracts.Settings{Terms: terms, MaxAge: time.Hour})
 	var follower sync.WaitGroup
 	defer follower.Wait()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -101,7 +100,7 @@ func followUntil(t *testing.T, node http.Handler, pairs []price.Pair, done func(
 }
 
 func hasPrice(r *Relay, pair price.Pair) bool {
-	prices, _ := r.cache.Of(pair)
+	prices, _ := r.lanes[0].cache.Of(pair)
 	return len(prices) > 0
 }
 
@@ -167,7 +166,7 @@ func TestFollowRecallsValidPricesFromBeforeItStarted(t *testing.T) {
 	forged, dip := w.rowAt(now.Add(-time.Minute), "1", "ab"), w.rowAt(now.Add(-2*time.Minute), "2400", "abc")
 	node := &fakeNode{latest: []consensus.Row{w.row("3000")}, stored: []consensus.Row{forged, dip}}
 	followUntil(t, node, []price.Pair{"ETH-USD"}, func(r *Relay, _ string) bool {
-		found := r.cache.Extremes("ETH-USD", time.Time{}, now, time.Time{})
+		found := r.lanes[0].cache.Extremes("ETH-USD", time.Time{}, now, time.Time{})
 		return len(found) > 0 && found[0].Price == dip.Price
 	})
 }
@@ -202,7 +201,7 @@ func TestFollowPollsIfAProxyHoldsOrThrottlesTheStream(t *testing.T) {
 			proxy.Handle("/v1/stream", stream)
 			proxy.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { node.Load().ServeHTTP(w, r) })
 			followUntil(t, proxy, []price.Pair{"ETH-USD"}, func(r *Relay, log string) bool {
-				prices, _ := r.cache.Of("ETH-USD")
+				prices, _ := r.lanes[0].cache.Of("ETH-USD")
 				if time.Since(start) > 14*time.Second {
 					t.Fatalf("got %d prices before the first keepalive was due, want 3:\n%s", len(prices), log)
 				}

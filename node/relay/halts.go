@@ -14,7 +14,7 @@ import (
 const haltInterval = 10 * time.Second
 
 // watchHalts records the nodes' halts and their view of the late pairs while any price is overdue, until ctx is
-// canceled. It polls, because a relay of the last release would reject a new kind of event in the stream.
+// canceled.
 func (r *Relay) watchHalts(ctx context.Context, nodes []*api.Client) {
 	for global.Wait(ctx, reportEvery) {
 		s := r.snapshot()
@@ -23,14 +23,17 @@ func (r *Relay) watchHalts(ctx context.Context, nodes []*api.Client) {
 			continue
 		}
 		asked := time.Now()
-		halted := api.HaltedPairs(ctx, nodes)
-		haltedAt := map[price.Pair]time.Time{}
+		halted, filling := api.HaltedPairs(ctx, nodes)
+		haltedAt, fillingAt := map[price.Pair]time.Time{}, map[price.Pair]time.Time{}
 		for _, pair := range r.Pairs {
 			if haltedAt[pair] = s.haltedAt[pair]; halted[pair] {
 				haltedAt[pair] = asked
 			}
+			if fillingAt[pair] = s.fillingAt[pair]; filling[pair] {
+				fillingAt[pair] = asked
+			}
 		}
-		r.update(func(s *status) { s.haltedAt = haltedAt })
+		r.update(func(s *nodeStatus) { s.haltedAt, s.fillingAt = haltedAt, fillingAt })
 		pause, cancel := context.WithTimeout(ctx, haltInterval) // a slow node must not delay the next request for halts
 		r.queryLatePairs(pause, nodes)
 		<-pause.Done()
@@ -55,12 +58,13 @@ func (r *Relay) isHalted(s *status, i int, now time.Time) bool {
 		!slices.ContainsFunc(r.latePrices(s, i, now), isUnexcused)
 }
 
-func (r *Relay) haltedPairs() (halted []price.Pair) {
-	s := r.snapshot()
-	for i, pair := range r.Pairs {
-		if r.isHalted(&s, i, time.Now()) {
-			halted = append(halted, pair)
-		}
+// isFilling reports whether r.Pairs[i] is an average that has no price yet because its window is filling. That lasts
+// until its first price has had the delivery time.
+func (r *Relay) isFilling(s *status, i int, now time.Time) bool {
+	if i >= len(s.seen) || s.seen[i].Price != nil {
+		return false
 	}
-	return halted
+	prices, _ := s.lane.cache.Of(r.Pairs[i])
+	isLate := len(prices) > 0 && now.Sub(prices[0].Received) > s.deliveryTime
+	return !isLate && now.Sub(s.fillingAt[r.Pairs[i]]) <= 2*haltInterval+s.deliveryTime
 }

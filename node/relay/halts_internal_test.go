@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ func TestHaltExcusesAnOldPriceOnlyWhileItIsReported(t *testing.T) {
 		w.skip(2 * time.Hour)
 		r.expectChain(health.Failing, "not sending new prices")
 
-		r.update(func(s *status) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
+		r.update(func(s *nodeStatus) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
 		r.stayReady(testMaxAge * time.Second)
 		r.expectChain(health.OK, "halted: ETH-USD")
 		if got := r.gauge("halted"); got != 1 {
@@ -38,7 +39,7 @@ func TestHaltExplainsAMissingPriceButDoesNotExcuseIt(t *testing.T) {
 	with(t, func(w *world) {
 		r := w.start()
 		r.expectChain(health.Failing, "check that it is in the nodes' GP_PAIRS")
-		r.update(func(s *status) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
+		r.update(func(s *nodeStatus) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
 		r.expectChain(health.Failing, "the nodes report a halt")
 	})
 }
@@ -50,7 +51,7 @@ func TestHaltDoesNotExcuseALateDeliveryAfterIt(t *testing.T) {
 		r := w.startReady()
 		w.govern("configure", "3abcd", uint32(time.Hour.Seconds()))
 		w.skip(3 * time.Hour)
-		r.update(func(s *status) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
+		r.update(func(s *nodeStatus) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
 		w.wait(idleInterval)
 		r.expectChain(health.OK, "halted: ETH-USD")
 
@@ -77,7 +78,7 @@ func TestRelayWarnsBeforeItsHeartbeatIfTheNodesStopSigning(t *testing.T) {
 		r.expectChain(health.Warning, "stopped sending ETH-USD")
 		r.expectReady("within GP_RELAYHEARTBEAT")
 
-		r.update(func(s *status) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
+		r.update(func(s *nodeStatus) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
 		r.expectChain(health.OK, "up to date")
 	})
 }
@@ -116,7 +117,7 @@ func TestHaltDoesNotExcuseAWrongOrMissingPrice(t *testing.T) {
 				r := w.start()
 				r.give(closing)
 				w.wait(settle)
-				r.update(func(s *status) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
+				r.update(func(s *nodeStatus) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
 				r.expectChain(test.state, test.detail)
 				if got, want := r.gauge("halted"), global.OneIf(test.state == health.OK); got != want {
 					w.t.Errorf("halted gauge = %v, want %v", got, want)
@@ -124,4 +125,32 @@ func TestHaltDoesNotExcuseAWrongOrMissingPrice(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRelayIsReadyWhileAnAverageIsFilling(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		r := w.start(func(o *Options) { o.Pairs = []price.Pair{"ETH-USD", "ETH30M-USD"} })
+		w.deliver("3000", r)
+		r.expectChain(health.Failing, "ETH30M-USD has no on-chain price")
+		report := func() {
+			r.update(func(s *nodeStatus) { s.fillingAt = map[price.Pair]time.Time{"ETH30M-USD": time.Now()} })
+		}
+		report()
+		r.stayReady(haltInterval)
+		r.expectChain(health.OK, "consumers get none for ETH30M-USD until the average's window has filled")
+		if text := r.checkChain().Detail + r.log.String(); strings.Contains(text, upToDate) {
+			w.t.Errorf("want no claim that the contract is up to date:\n%s", text)
+		}
+
+		r.rpc.set(on(sendMethod, lose))
+		r.give(w.rows(3000, r.Pairs[1:])...)
+		r.stayReady(settle)
+		w.wait(usualDeliveryTime)
+		report()
+		r.expectChain(health.Failing, "ETH30M-USD has no on-chain price")
+		r.rpc.set(passThrough)
+		w.wait(settle)
+		r.expectReady("with the first price")
+	})
 }

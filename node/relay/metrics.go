@@ -6,18 +6,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// gauges holds the metrics that each poll updates.
-type gauges struct {
-	rounds  *prometheus.GaugeVec
-	balance prometheus.Gauge
-}
-
-func (r *Relay) registerGauges() gauges {
+func (r *Relay) registerGauges() {
 	with := promauto.With(r.Metrics)
 	with.NewGauge(prometheus.GaugeOpts{
 		Name: "gossip_price_relay_heartbeat_seconds",
@@ -35,41 +27,37 @@ func (r *Relay) registerGauges() gauges {
 		Name: "gossip_price_relay_ready",
 		Help: "1 if the relay is ready (it receives prices from a node, and the contract is up to date), else 0.",
 	}, func() float64 { return global.OneIf(len(r.Ready()) == 0) })
-	g := gauges{
-		rounds: with.NewGaugeVec(prometheus.GaugeOpts{
+	with.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "gossip_price_relay_balance",
+		Help: "Balance of the relay's account, in the chain's native token.",
+	}, func() float64 { return r.snapshot().balance })
+	for i, pair := range r.Pairs {
+		gauge := func(opts prometheus.GaugeOpts, value func(s *status) float64) {
+			opts.ConstLabels = prometheus.Labels{"pair": string(pair)}
+			with.NewGaugeFunc(opts, func() float64 { return value(new(r.snapshot())) })
+		}
+		gauge(prometheus.GaugeOpts{
 			Name: "gossip_price_relay_round_seconds",
 			Help: "Unix time of the round of the pair's on-chain price, or 0 if there is none.",
-		}, []string{"pair"}),
-		balance: with.NewGauge(prometheus.GaugeOpts{
-			Name: "gossip_price_relay_balance",
-			Help: "Balance of the relay's account, in the chain's native token.",
-		}),
+		}, func(s *status) float64 {
+			if s.seen == nil || s.seen[i].Price == nil {
+				return 0
+			}
+			return float64(s.seen[i].Round.Unix())
+		})
+		gauge(prometheus.GaugeOpts{
+			Name: "gossip_price_relay_halted",
+			Help: "1 if the pair's on-chain price is overdue because the nodes report a halt or a filling average, else 0.",
+		}, func(s *status) float64 {
+			return global.OneIf(r.isHalted(s, i, time.Now()) || r.isFilling(s, i, time.Now()))
+		})
+		gauge(prometheus.GaugeOpts{
+			Name: "gossip_price_relay_paused",
+			Help: "1 if the pair is paused on chain, so that consumers get no price, else 0.",
+		}, func(s *status) float64 { return global.OneIf(isPaused(s, i, time.Now())) })
+		gauge(prometheus.GaugeOpts{
+			Name: "gossip_price_relay_nodes_silent",
+			Help: "1 if the nodes have stopped sending the pair's prices, and report no halt or quiet market, else 0.",
+		}, func(s *status) float64 { return global.OneIf(r.isSilent(s, i, time.Now())) })
 	}
-	for i, pair := range r.Pairs {
-		g.setRound(pair, contracts.Stored{})
-		with.NewGaugeFunc(prometheus.GaugeOpts{
-			Name:        "gossip_price_relay_halted",
-			Help:        "1 if the pair's on-chain price is overdue because the nodes report a halt, else 0.",
-			ConstLabels: prometheus.Labels{"pair": string(pair)},
-		}, func() float64 { return global.OneIf(r.isHalted(new(r.snapshot()), i, time.Now())) })
-		with.NewGaugeFunc(prometheus.GaugeOpts{
-			Name:        "gossip_price_relay_paused",
-			Help:        "1 if the pair is paused on chain, so that consumers get no price, else 0.",
-			ConstLabels: prometheus.Labels{"pair": string(pair)},
-		}, func() float64 { return global.OneIf(new(r.snapshot()).isPaused(i)) })
-		with.NewGaugeFunc(prometheus.GaugeOpts{
-			Name:        "gossip_price_relay_nodes_silent",
-			Help:        "1 if the nodes have stopped sending the pair's prices, and report no halt or quiet market, else 0.",
-			ConstLabels: prometheus.Labels{"pair": string(pair)},
-		}, func() float64 { return global.OneIf(r.isSilent(pair)) })
-	}
-	return g
-}
-
-func (g *gauges) setRound(pair price.Pair, stored contracts.Stored) {
-	var round int64
-	if stored.Price != nil {
-		round = stored.Round.Unix()
-	}
-	g.rounds.WithLabelValues(string(pair)).Set(float64(round))
 }

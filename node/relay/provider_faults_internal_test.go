@@ -2,16 +2,9 @@ package relay
 
 import (
 	"encoding/json"
-	"fmt"
-	"math/big"
-	"math/rand/v2"
 	"net/http"
 	"slices"
-	"strconv"
-	"strings"
 	"sync/atomic"
-	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -19,8 +12,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/relay/internal/providers"
-	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
-	"github.com/gossip-price/gossip-price/test/skip"
 )
 
 // hang responds only after the relay has given up.
@@ -29,14 +20,63 @@ func hang(c *call) rpcResponse {
 	return respond(http.StatusGatewayTimeout, "")(c)
 }
 
-// afterRollCall applies a fault to all requests but those of a roll call.
-func afterRollCall(fault rpcHandler) rpcHandler {
+// afterBlock applies a fault to all requests but those for the chain ID and the latest block.
+func afterBlock(fault rpcHandler) rpcHandler {
 	return func(c *call) rpcResponse {
 		if c.Method == "eth_chainId" || c.Method == "eth_getBlockByNumber" {
 			return c.pass()
 		}
 		return fault(c)
 	}
+}
+
+// inflated adds to a number in each block.
+func inflated(field string, by uint64) rpcHandler {
+	return on("eth_getBlockByNumber", func(c *call) rpcResponse {
+		var block map[string]any
+		response := c.pass()
+		if json.Unmarshal(response.Result, &block) != nil || block == nil {
+			return response
+		}
+		text, _ := block[field].(string)
+		block[field] = hexutil.Uint64(hexutil.MustDecodeUint64(text) + by)
+		return result(block)
+	})
+}
+
+// oldState has the latest blocks, but serves each eth_call from the current one, as a faulty cache does.
+func oldState(w *world) rpcHandler {
+	block := result(hexutil.Big(*w.head().Number)).Result
+	return on("eth_call", func(c *call) rpcResponse {
+		c.Params[1] = block
+		return c.pass()
+	})
+}
+
+func withoutReceipts(next rpcHandler) rpcHandler {
+	return func(c *call) rpcResponse {
+		if c.Method == receiptMethod {
+			return result(nil)
+		}
+		return next(c)
+	}
+}
+
+// inventReceipts loses each transaction, and reports that it succeeded.
+func inventReceipts(c *call) rpcResponse {
+	if c.Method == receiptMethod {
+		return result(map[string]string{"status": "0x1", "gasUsed": "0xc350", "blockNumber": "0x1"})
+	}
+	return on(sendMethod, lose)(c)
+}
+
+func forwardLate(c *call) rpcResponse {
+	go func() {
+		if global.Wait(c.world.t.Context(), 7*time.Second) {
+			c.pass()
+		}
+	}()
+	return lose(c)
 }
 
 // at is a node whose latest block is not the chain's, and that passes no transaction on.
@@ -82,7 +122,7 @@ var otherChain = on("eth_chainId", returning("0x5"))
 type providerFaultCase struct {
 	name  string
 	start func(*world) rpcHandler
-	facts string // what the chain check says; empty if no comparison can reveal the fault
+	facts string // what the chain check says; empty if the fault does no harm
 }
 
 func providerFaults() []providerFaultCase {
@@ -101,7 +141,7 @@ func providerFaults() []providerFaultCase {
 	return []providerFaultCase{
 		{"down", always(respond(http.StatusBadGateway, "<html>")), "502"},
 		{"key revoked", always(respond(http.StatusUnauthorized, "unknown key "+apiKey)), "401"},
-		{"garbage", always(afterRollCall(returning([]int{1}))), "RPC"},
+		{"garbage", always(afterBlock(returning([]int{1}))), "cannot unmarshal"},
 		{"other chain", always(otherChain), "chain 5"},
 		{"flaky", always(everyOther(respond(http.StatusBadGateway, ""))), "502"},
 		{"rate limit", always(on("eth_call", respond(http.StatusTooManyRequests, ""))), "429"},
@@ -111,125 +151,42 @@ func providerFaults() []providerFaultCase {
 		{"hangs on fees", always(on("eth_feeHistory", hang)), " "},
 		{"hangs on pushes", always(on(sendMethod, hang)), " "},
 		{"slow", always(slow(4 * time.Second)), "slowly"},
-		{"slow after the roll call", always(afterRollCall(slow(4 * time.Second))), "slowly"},
+		{"slow after the block", always(afterBlock(slow(4 * time.Second))), "slowly"},
 		{"only just in time", always(slow(450 * time.Millisecond)), ""},
 
 		{"cannot read", always(on("eth_call", reject("internal error"))), "internal error"},
 		{"cannot push", always(on(sendMethod, reject("read-only plan"))), "read-only plan"},
-		{"loses pushes", always(on(sendMethod, lose)), ""},
-		{"says every bid is too low", always(on(sendMethod, reject("transaction underpriced"))), ""},
-		{"says every nonce is used", always(on(sendMethod, reject("nonce too low"))), ""},
+		{"loses pushes", always(on(sendMethod, lose)), "no price mined"},
+		{"says every bid is too low", always(on(sendMethod, reject("transaction underpriced"))), "underpriced"},
+		{"says every nonce is used", always(on(sendMethod, reject("nonce too low"))), "nonce too low"},
 		{"code 3", always(on("eth_estimateGas", unknownBlock)), "Unknown block"},
 		{"says every push reverts", always(on("eth_estimateGas", reject("execution reverted"))), "reverted"},
-		{"says no price is new", always(on("eth_estimateGas", refuse("NothingNew"))), ""},
+		{"says no price is new", always(on("eth_estimateGas", refuse("NothingNew"))), "no price mined"},
 
 		{"stalled", stalled, "at block"},
-		{"a block behind", behind(1), ""},
-		{"three blocks behind", behind(3), ""},
+		{"a block behind", behind(1), "no price mined"},
+		{"three blocks behind", behind(3), "no price mined"},
 		{"no balance", always(on("eth_getBalance", returning("0x0"))), "balance is 0"},
 		{"no nonce", always(on("eth_getTransactionCount", returning("0x0"))), "nonce is 0"},
 		{"frozen nonce", frozenNonce, "nonce"},
 		{"nonce too low", always(nonceOffBy(-1)), "nonce"},
 		{"nonce too high", always(nonceOffBy(1)), "nonce"},
 		{"base fee too high", always(on("eth_getBlockByNumber", withField("baseFeePerGas", "0xffffffffff"))), "gas costs"},
-	}
-}
 
-// trial is a relay on 2-second blocks, whose price moves with every block.
-type trial struct {
-	*feeMarket
-	relay    withProviders
-	rounds   int
-	onChain  string
-	landedAt time.Time
-	landed   int           // prices
-	gap      time.Duration // the longest between two of them
-}
-
-const trialBlockTime = 2 * time.Second
-
-func (tr *trial) run(length time.Duration) {
-	for range length / trialBlockTime {
-		tr.rounds++
-		tr.relay.give(tr.row(strconv.Itoa(3000 + 40*tr.rounds)))
-		tr.watch(trialBlockTime)
-		tr.gap = max(tr.gap, time.Since(tr.landedAt))
-	}
-}
-
-func (tr *trial) watch(length time.Duration) {
-	for range length / trialBlockTime {
-		tr.wait(trialBlockTime)
-		if price := tr.latest("ETH-USD"); price != tr.onChain {
-			tr.gap = max(tr.gap, time.Since(tr.landedAt))
-			tr.onChain, tr.landedAt = price, time.Now()
-			tr.landed++
-		}
-	}
-}
-
-// In each episode, another provider may be the good one, and all the others get a new fault.
-func TestOneGoodProviderIsEnough(t *testing.T) {
-	t.Parallel()
-	const quickSeeds, seeds, episodes = 1, 16, 8
-	for seed := range uint64(seeds) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			t.Parallel()
-			if seed >= quickSeeds {
-				skip.UnlessSlow(t)
-			}
-			m := newFeeMarket(t, gwei)
-			synctest.Test(t, func(t *testing.T) {
-				m.idle.Store(true)
-				m.open(t, trialBlockTime)
-				random, count := rand.New(rand.NewPCG(seed, 0)), 2+int(seed%4)
-				relay := m.startWithProviders(slices.Repeat([]rpcHandler{passThrough}, count))
-				tr := &trial{feeMarket: m, relay: relay, onChain: "none", landedAt: time.Now()}
-				tr.run(settle)
-				for range episodes {
-					faults := assignFaults(m.world, relay.rpcs, random)
-					t.Logf("from %s: %s", time.Now().Format(time.TimeOnly), faults)
-					tr.run(time.Duration(20+random.IntN(30)) * time.Second)
-					if tr.gap > longestGap {
-						t.Fatalf("a gap of %s, want at most %s:\n%s", tr.gap, longestGap, relay.log)
-					}
-				}
-				t.Logf("%d providers: %d prices, longest gap %s", count, tr.landed, tr.gap)
-				tr.expectNoWaste()
-			})
-		})
-	}
-}
-
-// assignFaults makes all providers but one bad, and describes them. The good one is up to 250 ms away.
-func assignFaults(w *world, rpcs []*fakeRPC, random *rand.Rand) string {
-	good, faults := random.IntN(len(rpcs)), providerFaults()
-	var names []string
-	for i, rpc := range rpcs {
-		fault := faults[random.IntN(len(faults))]
-		if i == good {
-			delay := time.Duration(random.IntN(250)) * time.Millisecond
-			fault = providerFaultCase{name: "good", start: func(*world) rpcHandler { return slow(delay) }}
-		}
-		rpc.set(fault.start(w))
-		names = append(names, fault.name)
-	}
-	return strings.Join(names, ", ")
-}
-
-// expectNoWaste lets all providers recover. Each transaction must then have stored a price, at about the market's tip.
-func (tr *trial) expectNoWaste() {
-	for _, rpc := range tr.relay.rpcs {
-		rpc.set(passThrough)
-	}
-	tr.run(settle) // releases any transaction whose nonce was too high
-	tr.watch(2 * settle)
-	if tr.paid() != tr.landed {
-		tr.t.Errorf("paid for %d transactions, but %d prices landed:\n%s", tr.paid(), tr.landed, tr.relay.log)
-	}
-	paid := spending.Ether(tr.paidBy(tr.relay.running))
-	const gasPerPush = 100_000 // the first one needs that much
-	if fair := spending.Ether(big.NewInt(int64(tr.landed) * gasPerPush * gwei)); paid > fair {
-		tr.t.Errorf("paid %g for %d prices, want at most %g", paid, tr.landed, fair)
+		{"time ahead", always(inflated("timestamp", 120)), "no price mined"},
+		{"later block", always(inflated("number", 1000)), "not found"},
+		{"old state", oldState, "older prices"},
+		{"base fee near the limit", always(on("eth_getBlockByNumber", withField("baseFeePerGas", "0xa3e9ab800"))), "fees over"},
+		{"base fee too low", always(on("eth_getBlockByNumber", withField("baseFeePerGas", "0x1"))), ""},
+		{"tip too high", always(on("eth_maxPriorityFeePerGas", returning(hexutil.Uint64(30*gwei)))), "fees over"},
+		{"low gas estimate", always(on("eth_estimateGas", returning("0x9c40"))), ""},
+		{"huge gas estimate", always(on("eth_estimateGas", returning("0xe4e1c0"))), "gas limit too high"},
+		{"nonce of Flashbots Protect", always(on("eth_getTransactionCount", returning(hexutil.Uint64(1e9+1)))), "nonce"},
+		{"invents receipts", always(inventReceipts), "no price mined"},
+		{"no receipts", always(withoutReceipts(passThrough)), ""},
+		{"nonce too high, no receipts", always(withoutReceipts(nonceOffBy(1))), "nonce"},
+		{"old state, no receipts", func(w *world) rpcHandler { return withoutReceipts(oldState(w)) }, "older prices"},
+		{"false data fee", always(withReceiptFields(map[string]any{"l1Fee": "0xde0b6b3a7640000"})), ""},
+		{"forwards late", always(on(sendMethod, forwardLate)), "no price mined"},
 	}
 }

@@ -277,9 +277,10 @@ func TestChainIDChangeStopsPushing(t *testing.T) {
 	with(t, func(w *world) {
 		r := w.startReady()
 		r.rpc.set(on("eth_chainId", func(*call) rpcResponse { return result("0xa") }))
+		w.wait(idleInterval) // until then, the other chain would reject the signature
 		w.deliver("3100", r)
 		w.expect("on another chain", "3000.00", 1)
-		r.expectNotReady("on another chain", "changed from 1337 to 10")
+		r.expectNotReady("on another chain", "chain 10 instead of 1337")
 	})
 }
 
@@ -337,8 +338,8 @@ func TestRelayRecoversFromWrongChainIDAtStart(t *testing.T) {
 		r.rpc.set(on(sendMethod, reject("invalid chain id")))
 		w.deliver("3100", r)
 		r.rpc.set(wrongID)
-		w.wait(settle)
-		r.expectNotReady("on another chain", "changed from 1337 to 10")
+		w.wait(2 * idleInterval)
+		r.expectNotReady("on another chain", "chain 10 instead of 1337")
 	})
 }
 

@@ -37,7 +37,7 @@ func TestFollowReconnectsAtOnceOnlyAfterALastingStream(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	r := New(Options{Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry()})
+	r := newOffline(Options{Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry()})
 	var follower sync.WaitGroup
 	defer follower.Wait()
 	ctx, cancel := context.WithCancel(t.Context())

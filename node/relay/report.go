@@ -2,10 +2,11 @@ package relay
 
 import (
 	"context"
+	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
@@ -42,53 +43,63 @@ func (w *recurringWarning) resolve() {
 
 // reported tracks what the reporter has already logged.
 type reported struct {
-	started       time.Time // time of the first report
-	upToDate      bool      // "contract is up to date" has been logged, and the contract hasn't fallen behind since
+	upToDate      string // how the log has said that no price is overdue; empty if the contract has fallen behind since
 	notPushed     recurringWarning
 	silence       recurringWarning
 	providers     recurringWarning
 	contractCheck health.Check // as of the last report
-	paused        []price.Pair
+	paused        recurringWarning
 	lowBudget     bool
 }
 
 func newReported() reported {
 	warning := recurringWarning{throttle: newThrottle()}
-	return reported{notPushed: warning, silence: warning, providers: warning}
+	return reported{notPushed: warning, silence: warning, providers: warning, paused: warning}
 }
 
 func (r *Relay) reportLoop(ctx context.Context) {
-	r.reported.started = time.Now()
-	for ctx.Err() == nil {
-		r.reportPushes()
-		r.reportSilence()
-		r.reportPauses()
+	for started := time.Now(); ctx.Err() == nil; global.Wait(ctx, reportEvery) {
+		r.reportPushes(time.Since(started))
+		r.reportWarning(&r.reported.silence, "nodes have stopped sending prices", "nodes are no longer silent",
+			slog.String("pairs", health.Named(r.pairsWhere(r.isSilent), ", ")), silenceRemedy)
+		r.reportWarning(&r.reported.paused, "pairs are paused on chain", "no pair is paused on chain",
+			slog.String("pairs", health.Named(r.pairsWhere(isPaused), ", ")), pauseRemedy)
 		r.reportContractCheck()
-		r.reportProviders()
+		r.reportWarning(&r.reported.providers, "an RPC provider is not working", "all RPC providers are working",
+			slog.String("reason", r.providerFaults()), providersRemedy)
 		r.reportBudget()
-		global.Wait(ctx, reportEvery)
+	}
+}
+
+// reportWarning logs a problem while its finding isn't empty, subject to throttling, and then its recovery.
+func (r *Relay) reportWarning(warning *recurringWarning, problem, recovery string, finding slog.Attr, remedy string) {
+	if text := finding.Value.String(); text != "" && warning.raise(text) {
+		r.Log.Warn(problem, finding, "remedy", remedy)
+	} else if text == "" && warning.active {
+		r.Log.Info(recovery)
+		warning.resolve()
 	}
 }
 
 // reportPushes logs when the contract falls behind or catches up. It also logs this relay's errors while the contract
 // is up to date, which it may be thanks to other relays.
-func (r *Relay) reportPushes() {
-	logged, sinceStart := &r.reported, time.Since(r.reported.started)
-	contract := r.assessContract()
+func (r *Relay) reportPushes(sinceStart time.Duration) {
+	logged := &r.reported
+	contract, current := r.assessContract(), r.describeCurrent()
 	isStarting := contract.err == nil && sinceStart <= r.snapshot().deliveryTime
 	errorHasCleared := logged.notPushed.active && contract.err == nil
 	switch {
-	case !contract.upToDate && logged.upToDate: // falling behind is always logged, whatever the throttle says
+	case !contract.upToDate && logged.upToDate != "": // falling behind is always logged, whatever the throttle says
 		logged.notPushed.raise(contract.problem)
-		logged.notPushed.active, logged.upToDate = true, false
+		logged.notPushed.active, logged.upToDate = true, ""
 		r.Log.Warn(notPushedMessage, "reason", contract.problem)
 	case !contract.upToDate && isStarting: // the first push may take the delivery time
 	case !contract.upToDate:
 		r.warnNotPushed(contract.problem)
 	case r.streams.Load() == 0: // the followers log the reason
-	case (!logged.upToDate || errorHasCleared) && len(r.rejections()) == 0:
-		r.Log.Info("contract is up to date")
-		logged.upToDate = true
+	case (logged.upToDate != current || errorHasCleared) && len(r.rejections()) == 0:
+		r.Log.Info(strings.TrimPrefix(current, "the "))
+		logged.upToDate = current
 		logged.notPushed.resolve()
 	case contract.err != nil:
 		r.warnNotPushed(contract.err.Error())

@@ -15,7 +15,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
 	"github.com/gossip-price/gossip-price/test/message"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
@@ -96,10 +95,10 @@ func TestNodesCanExplainAPriceOlderThanMaxAge(t *testing.T) {
 				clients = append(clients, report.serve(t, round))
 			}
 			r.queryLatePairs(t.Context(), clients)
-			if got := r.isSilent("ETH-USD"); got != test.silent {
+			if got := r.isSilent(new(r.snapshot()), 0, time.Now()); got != test.silent {
 				t.Errorf("silent = %t, want %t", got, test.silent)
 			}
-			if !r.isMissed("ETH-USD") {
+			if !r.isMissed(new(r.snapshot()), 0, time.Now()) {
 				t.Error("the chain check doesn't warn, want it to whatever the nodes say about the old price")
 			}
 		})
@@ -111,11 +110,11 @@ func TestConfirmationOutlastsARestartButNotAStalePrice(t *testing.T) {
 	r, round := relayWithOldPrice(t)
 	r.queryLatePairs(t.Context(), []*api.Client{new(pairReport).serve(t, round)})
 	r.queryLatePairs(t.Context(), []*api.Client{(*pairReport)(nil).serve(t, round)})
-	if r.isSilent("ETH-USD") {
+	if r.isSilent(new(r.snapshot()), 0, time.Now()) {
 		t.Error("the pair is silent right after a node has confirmed its price, want it excused")
 	}
 	r.queryLatePairs(t.Context(), []*api.Client{(&pairReport{stale: true}).serve(t, round)})
-	if !r.isSilent("ETH-USD") {
+	if !r.isSilent(new(r.snapshot()), 0, time.Now()) {
 		t.Error("the pair is excused although the node calls its price stale, want it silent")
 	}
 }
@@ -123,13 +122,12 @@ func TestConfirmationOutlastsARestartButNotAStalePrice(t *testing.T) {
 // relayWithOldPrice returns a relay that isn't running. Its only price is half an hour old, and maxAge is a minute.
 func relayWithOldPrice(t *testing.T) (r *Relay, round time.Time) {
 	t.Helper()
-	r = New(Options{
+	r = newOffline(Options{
 		Relay: config.Relay{Pairs: []price.Pair{"ETH-USD"}, Heartbeat: time.Hour},
 		Log:   slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(),
 	})
 	settings := contracts.Settings{Terms: []contracts.Term{{Term: parseTerm(t, "3abcd")}}, MaxAge: time.Minute}
-	r.update(func(s *status) { s.settings = settings })
-	r.cache.SetRules(cache.Rules{Network: "test", Contract: settings})
+	r.lanes[0].pretendSettings(settings)
 	round = time.Now().Add(-30 * time.Minute).Truncate(time.Second)
 	certificate := storetest.NewNetwork(t, "test", 1, 1).Certify(t, consensus.Round(round.Unix()), 3000, "ETH-USD")
 	if err := r.receive(t.Context(), "node", signedBy(t, certificate.Row("test", "ETH-USD"), "abc")); err != nil {

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"math/big"
@@ -16,7 +17,6 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/params"
 
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
 	"github.com/gossip-price/gossip-price/test/skip"
@@ -88,32 +88,107 @@ func TestSpendingMatchesReceipts(t *testing.T) {
 	}
 }
 
-// Rollups such as OP Mainnet and Base charge a data fee on top of gas, and report it in the receipt.
-func TestSpendingIncludesDataFee(t *testing.T) {
-	skip.UnlessSlow(t)
+// charging imitates a rollup, which takes a fee on top of gas from the account for each transaction.
+func (w *world) charging(fee int64, next rpcHandler) rpcHandler {
+	return func(c *call) rpcResponse {
+		if c.Method != "eth_getBalance" {
+			return next(c)
+		}
+		var balance hexutil.Big
+		var nonce hexutil.Uint64
+		lookup := *c
+		lookup.Method = "eth_getTransactionCount"
+		w.check(errors.Join(json.Unmarshal(c.pass().Result, &balance), json.Unmarshal(lookup.pass().Result, &nonce)))
+		return result((*hexutil.Big)(new(big.Int).Sub(balance.ToInt(), big.NewInt(fee*int64(nonce)))))
+	}
+}
+
+func withDataFee(fee uint64) rpcHandler {
+	return withReceiptFields(map[string]any{"l1Fee": hexutil.Uint64(fee)})
+}
+
+// The daily limit is 0.01, and five prices are due in turn.
+func TestSpendingIsWhatLeftTheAccount(t *testing.T) {
 	t.Parallel()
-	for l1Fee, want := range map[string]float64{
-		"not a number":               0,
-		"0x38d7ea4c68000":            0.001,
-		"0xffffffffffffffffffffffff": 0.1, // one bad response must not use up the limit
+	const milli = params.Ether / 1000
+	for name, test := range map[string]struct {
+		charged  int64
+		receipts rpcHandler
+		pushes   int
+	}{
+		"data fee":                {4 * milli, withDataFee(4 * milli), 3},
+		"data fee over the limit": {20 * milli, withDataFee(20 * milli), 1},
+		"fee that receipts omit":  {4 * milli, passThrough, 3},
+		"false data fee":          {0, withDataFee(params.Ether), 5},
+		"no receipts":             {0, on(receiptMethod, reject("the method does not exist")), 5},
 	} {
-		t.Run(l1Fee, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			with(t, func(w *world) {
-				r := w.startWithRPC(on("eth_getTransactionReceipt", withField("l1Fee", l1Fee)),
-					func(o *Options) { o.MaxSpend = big.NewInt(1e18) })
-				w.deliver("3000", r)
-				w.wait(settle)
-				if got := r.gauge("spent") - w.feesPaid(); math.Abs(got-want) > 1e-12 {
-					w.t.Errorf("counted a data fee of %g, want %g", got, want)
+				r := w.startWithRPC(w.charging(test.charged, test.receipts), func(o *Options) { o.MaxSpend = big.NewInt(10 * milli) })
+				for i := range 5 {
+					w.deliver(strconv.Itoa(3000+100*i), r)
+				}
+				want := w.feesPaid() + spending.Ether(big.NewInt(test.charged))*float64(w.paid())
+				if got := r.gauge("spent"); math.Abs(got-want) > 1e-12 || w.paid() != test.pushes {
+					w.t.Errorf("counted %g for %d pushes, want %g for %d:\n%s", got, w.paid(), want, test.pushes, r.log)
 				}
 			})
 		})
 	}
 }
 
-// Without a usable receipt, a transaction counts at its maximum possible cost.
-func TestSpendingAssumesMaxCostWithoutReceipt(t *testing.T) {
+// The first provider invents a fee of half the daily limit, in both its receipts and its balances.
+func TestSpareCorrectsAFalseFee(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		const fee = params.Ether / 20
+		r := w.startWithProviders([]rpcHandler{w.charging(fee, withDataFee(fee)), passThrough},
+			func(o *Options) { o.MaxSpend = big.NewInt(2 * fee) })
+		for i := range 4 {
+			w.deliver(strconv.Itoa(3000+100*i), r.running)
+		}
+		w.expect("despite the false fees", "3300.00", 4)
+	})
+}
+
+func TestPushThatAReorgUndoesIsNotCounted(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		r := w.start()
+		for i := range 3 {
+			fork := w.head().Hash()
+			w.deliver(strconv.Itoa(3000+100*i), r)
+			w.backend.outside(func() { w.check(w.backend.Fork(fork)) })
+			w.skip(2 * time.Second) // which also empties the mempool
+		}
+		w.deliver("4000", r)
+		w.wait(settle)
+		if got, want := r.gauge("spent"), w.feesPaid(); got != want || w.latest("ETH-USD") != "4000.00" {
+			w.t.Errorf("counted %g with price %s, want %g and 4000.00:\n%s", got, w.latest("ETH-USD"), want, r.log)
+		}
+	})
+}
+
+// The spare has stalled at a used nonce, and acknowledges the transactions that its lane keeps sending.
+func TestStalledSpareUsesNoBudget(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		block := w.head().Number.Uint64()
+		w.startReady().stop()
+		before := w.feesPaid()
+		r := w.startWithProviders([]rpcHandler{passThrough, at(func() uint64 { return block })})
+		w.deliver("2700", r.running)
+		w.wait(2 * idleInterval)
+		got, want := r.gauge("spent"), w.feesPaid()-before
+		if math.Abs(got-want) > 1e-12 || len(r.rpcs[1].sent()) == 0 {
+			w.t.Errorf("counted %g after the spare's %d transactions, want %g after some", got, len(r.rpcs[1].sent()), want)
+		}
+	})
+}
+
+// Without a usable receipt or balance, a transaction counts at its maximum possible cost.
+func TestSpendingAssumesMaxCostWithoutEvidence(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]rpcHandler{
 		"unsupported": reject("the method does not exist"),
@@ -122,7 +197,7 @@ func TestSpendingAssumesMaxCostWithoutReceipt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			with(t, func(w *world) {
-				r := w.startWithRPC(on("eth_getTransactionReceipt", fault))
+				r := w.startWithRPC(w.charging(-params.Ether/10, on(receiptMethod, fault))) // a deposit hides the drop
 				w.deliver("3000", r)
 				if got, want := r.gauge("spent"), spending.Ether(r.rpc.sent()[0].Cost()); got != want {
 					w.t.Errorf("counted %g, want %g", got, want)
@@ -171,7 +246,7 @@ func TestResentTransactionCountsOnce(t *testing.T) {
 		w.stalled.Store(false)
 		for _, server := range []rpcHandler{passThrough, replay, passThrough} {
 			r.rpc.set(server)
-			global.Notify(r.wake)
+			r.wakeLanes()
 			w.wait(settle)
 		}
 		if sent := r.rpc.sent(); len(sent) != 2 || sent[0].Hash() != sent[1].Hash() {
@@ -214,7 +289,7 @@ func TestBudgetWarnsFromHalfOfTheLimitUntilMidnight(t *testing.T) {
 	t.Parallel()
 	with(t, func(w *world) {
 		w.skip(12*time.Hour - 2*time.Minute)
-		r := w.startWithRPC(withReceiptFields(map[string]any{"l1Fee": hexutil.Uint64(params.Ether / 10)}))
+		r := w.startWithRPC(w.charging(params.Ether/10, withDataFee(params.Ether/10)))
 		warns := func() bool {
 			return slices.ContainsFunc(r.Checks(), func(c health.Check) bool {
 				return c.Name == "budget" && c.State == health.Warning

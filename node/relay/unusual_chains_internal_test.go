@@ -2,6 +2,7 @@ package relay
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/params"
 
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/skip"
 )
 
@@ -87,4 +89,54 @@ func TestPricesShareATransactionIfGasUnitsAreSmall(t *testing.T) {
 			w.t.Errorf("got price %s after %d transactions, want 3002.00 after 1:\n%s", got, w.paid(), r.log)
 		}
 	}, beforeOsaka, simulated.WithBlockGasLimit(10_000_000_000))
+}
+
+// On Arbitrum, another block can follow the push in the same second. The provider shows that as a block whose state is
+// that of the push's block, and the chain then stays idle.
+func TestPriceIsNotReadableInABlockWithTheSameTimestamp(t *testing.T) {
+	t.Parallel()
+	for _, isRestarted := range []bool{false, true} {
+		t.Run(fmt.Sprint("restarted: ", isRestarted), func(t *testing.T) {
+			t.Parallel()
+			withFeeMarket(t, gwei, time.Second, func(m *feeMarket) {
+				r := m.startReady()
+				r.give(m.row("2400"))
+				for m.paid() < 2 {
+					m.wait(time.Second / 2)
+				}
+				m.quiet.Store(true)
+				provider := withTwinOf(m.head().Number.Uint64())
+				if r.rpc.set(provider); isRestarted {
+					r.stop()
+					r = m.startWithRPC(provider)
+					r.give(m.row("2400"))
+				}
+				m.wait(settle)
+				m.expect("without a later timestamp", "3000.00", 2)
+				if isRestarted {
+					r.expectChain(health.Failing, "20.00% off", "later timestamp")
+				}
+				m.wait(2 * settle)
+				m.expect("after an empty transaction", "2400.00", 3)
+				r.expectReady("after an empty transaction")
+			})
+		})
+	}
+}
+
+// withTwinOf inserts a copy of a block after it.
+func withTwinOf(block uint64) rpcHandler {
+	return func(c *call) rpcResponse {
+		isLatest := len(c.Params) > 0 && string(c.Params[0]) == `"latest"`
+		for i, param := range c.Params {
+			var number hexutil.Uint64
+			if json.Unmarshal(param, &number) == nil && uint64(number) > block {
+				c.Params[i] = result(number - 1).Result
+			}
+		}
+		if isLatest {
+			return inflated("number", 1)(c)
+		}
+		return c.pass()
+	}
 }

@@ -22,6 +22,7 @@ type Latest struct {
 	Age       int64          `json:"age"`   // milliseconds since the observation, by this node's clock
 	Stale     bool           `json:"stale"` // a newer price is overdue
 	Halted    bool           `json:"halted,omitempty" jsonschema:"true while the sources report a halt, such as a closed market"`
+	Filling   bool           `json:"-"`       // meaningful only if Halted: the pair is an average whose window is filling
 	Lowest    price.Price    `json:"lowest"`  // lowest observation; not signed
 	Highest   price.Price    `json:"highest"` // highest observation; not signed
 	Spread    int64          `json:"spread"`  // Highest minus Lowest, in ppm of the price
@@ -64,18 +65,19 @@ func (h *History) newestOfAll(pairs []price.Pair) iter.Seq2[price.Pair, *newestR
 }
 
 // Latest returns a pair's current price, based on the certificates passed to Certified. ok is false if the
-// pair has no certificate, and only Halted is set then.
+// pair has no certificate, and only Halted and Filling are set then.
 func (h *History) Latest(pair price.Pair, now time.Time) (latest Latest, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	rounds := h.newestOf(pair)
 	round := rounds.certified
 	if round == 0 {
-		return Latest{Halted: rounds.isHalted()}, false
+		return Latest{Halted: rounds.isHalted(), Filling: rounds.filling != nil}, false
 	}
 	newest := h.newestRow(pair, round)
 	latest = LatestOf(&h.policy, newest.row, now)
 	latest.Stored, latest.Halted = newest.stored, rounds.isHalted()
+	latest.Filling = rounds.filling != nil
 	latest.Stale = latest.Stale || h.unconfirmed(pair, now)
 	return latest, true
 }

@@ -24,6 +24,7 @@ const (
 	maxPerPair   = 32        // cached prices per pair
 	recentRounds = 8         // outcomes per pair and node
 	recentTime   = time.Hour // older outcomes don't count, in case rounds are rare
+	noNode       = ""        // the source of merged prices
 )
 
 // outcome is the result of adding a node's row. err is nil if the row was valid or superseded.
@@ -140,6 +141,17 @@ func (p *Prices) Add(node string, row consensus.Row, now time.Time) (_ bool, err
 	return true, nil
 }
 
+// Merge adds the prices from another cache that are valid under this one's rules.
+func (p *Prices) Merge(other *Prices, now time.Time) {
+	other.mu.Lock()
+	prices := slices.Concat(slices.Collect(maps.Values(other.byPair))...)
+	other.mu.Unlock()
+	for _, cached := range prices {
+		cached.SignData = cached.signatures
+		_, _ = p.Add(noNode, cached.Row, now)
+	}
+}
+
 // IsValid reports whether a row of any pair satisfies the rules.
 func (p *Prices) IsValid(row consensus.Row) bool {
 	p.mu.Lock()
@@ -155,7 +167,7 @@ func (p *Prices) Rejections(pair price.Pair, now time.Time) (err error) {
 	defer p.mu.Unlock()
 	for _, node := range slices.Sorted(maps.Keys(p.outcomes[pair])) {
 		recent := p.outcomes[pair][node]
-		if len(recent) == 0 || now.Sub(recent[len(recent)-1].received) > p.rules.Contract.MaxAge {
+		if node == noNode || len(recent) == 0 || now.Sub(recent[len(recent)-1].received) > p.rules.Contract.MaxAge {
 			continue
 		}
 		rejected := slices.DeleteFunc(slices.Clone(recent), isAccepted)

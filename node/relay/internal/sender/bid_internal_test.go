@@ -183,7 +183,7 @@ func TestResumedSearchLeavesRoomForReplacements(t *testing.T) {
 func TestLaggingServerDoesNotEraseTheMinedBid(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "spent")
-	s := New(Options{Ledger: spending.New(func() string { return path })})
+	s := (&Wallet{Ledger: spending.New(func() string { return path })}).NewSender(nil, "", nil)
 	for _, step := range []struct {
 		last  *bid
 		nonce uint64

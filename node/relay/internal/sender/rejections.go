@@ -21,10 +21,14 @@ import (
 var ErrNonceUsed = errors.New("the RPC reports that the transaction's nonce has been used")
 
 func (s *Sender) handleRejection(err error, tx offer) error {
-	switch {
+	switch rival, hasRival := s.rivalOf(tx); {
 	case matches(err, nonceInMempool) && s.pending != nil && !tx.bid.replaces(s.pending.bid):
 		s.pending.othersPrice = tx.othersPrice
 		s.setPending(s.pending.offer) // tx was only sent in case the mempool had dropped the pending one
+		return nil
+	case matches(err, nonceInMempool) && hasRival: // continue from its bid, or the senders would quadruple each other's
+		s.setPending(rival)
+		s.pending.slot-- // it was sent earlier, so it gets only one more block
 		return nil
 	case isUnderbid(err):
 		s.lastBid = s.bidToExceed(tx)
@@ -38,7 +42,7 @@ func (s *Sender) handleRejection(err error, tx offer) error {
 		return fmt.Errorf("send transaction: %w; fund the relay account %s", err, s.Key)
 	case matches(err, wrongChain):
 		s.idRejected = true
-		return fmt.Errorf("send transaction for chain %s (the ID that the RPC reports): %w", s.ChainID, err)
+		return fmt.Errorf("send transaction for chain %s (the ID that the RPC reports): %w", s.account.ChainID, err)
 	}
 	return fmt.Errorf("send transaction: %w", err)
 }
@@ -66,7 +70,7 @@ func (s *Sender) retreat(ctx context.Context, rows []consensus.Row, m market, ra
 	switch {
 	case err == nil:
 		reached := s.lastBid
-		s.recordSent(tx, rows)
+		s.recordSent(tx)
 		s.lastBid = reached // a sporadic error must not restart a long search for a hidden minimum tip
 		return true
 	case wasNotLost && isUnderbid(rejection):
@@ -80,13 +84,12 @@ func (s *Sender) retreat(ctx context.Context, rows []consensus.Row, m market, ra
 // Ethereum clients have no standard error codes for rejected transactions. These case-insensitive patterns
 // match the messages of Geth, Erigon, Nethermind, Besu, Reth, anvil, OpenEthereum and Rootstock.
 var (
-	alreadyKnown   = anyCase(`already[ _]?(known|imported|exists|in)\b|\bknown transaction|tx with same hash`)
+	alreadyKnown   = anyCase(`already[ _]?(known|imported|exists|in)\b|\bknown transaction|txn? with same hash`)
 	nonceInMempool = anyCase(`replacement.*(underpriced|too low|not ?allowed)|could not replace|` +
 		`same nonce|OwnNonceAlreadyUsed|not enough to bump`)
 	aboutFees         = anyCase(`price|fee([^dl]|$)|tip\b`)
 	aboveLimit        = anyCase(`exceed|too ?(high|large|big)`)
-	aboutNonce        = anyCase(`nonce`)
-	nonceUsed         = anyCase(`nonce (is )?too low|OldNonce`)
+	nonceUsed         = anyCase(`nonce (is )?too low|OldNonce|invalid nonce`)
 	insufficientFunds = anyCase(`insufficient ?(funds|balance)|exceeds account balance`)
 	wrongChain        = anyCase(`chain ?id|invalid sender`)
 )

@@ -60,8 +60,8 @@ func (p *legacyPool) EstimateGas(context.Context, ethereum.CallMsg) (uint64, err
 	return params.TxGas + p.gas, nil
 }
 
-func (p *legacyPool) Broadcast(_ context.Context, tx *types.Transaction, _ func(error) bool) []error {
-	return []error{p.add(tx)}
+func (p *legacyPool) SendTransaction(_ context.Context, tx *types.Transaction) error {
+	return p.add(tx)
 }
 
 func (p *legacyPool) add(tx *types.Transaction) error {
@@ -95,10 +95,11 @@ func withPoller(t *testing.T, pool *legacyPool, test func(*poller)) {
 	}
 	path := filepath.Join(t.TempDir(), "spent")
 	synctest.Test(t, func(t *testing.T) {
-		s := New(Options{
-			Chain: pool, ChainID: big.NewInt(1), Key: key, MaxFee: 50 * params.GWei, MaxSpend: big.NewInt(params.Ether),
-			Ledger: spending.New(func() string { return path }), Log: slog.New(slog.DiscardHandler),
-		})
+		wallet := &Wallet{
+			Key: key, MaxFee: 50 * params.GWei, MaxSpend: big.NewInt(params.Ether),
+			Ledger: spending.New(func() string { return path }),
+		}
+		s := wallet.NewSender(pool, "provider", slog.New(slog.DiscardHandler))
 		test(&poller{Sender: s, t: t, balance: s.MaxSpend})
 	})
 }
@@ -108,7 +109,7 @@ func (p *poller) poll(count int) (err error) {
 	for range count {
 		global.Wait(p.t.Context(), pollInterval)
 		slot := p.account.Slot + 1
-		account := Account{Head: &types.Header{Number: new(big.Int).SetUint64(slot)}, Slot: slot, Balance: p.balance}
+		account := Account{ChainID: big.NewInt(1), Head: &types.Header{Number: new(big.Int).SetUint64(slot)}, Slot: slot, Balance: p.balance}
 		if _, err = p.SetAccount(p.t.Context(), account, time.Now()); err == nil && !p.IsBusy(time.Now()) {
 			err = p.Send(p.t.Context(), nil)
 		}
@@ -199,7 +200,7 @@ func TestSporadicErrorDoesNotRestartTheSearch(t *testing.T) {
 	withPoller(t, pool, func(p *poller) {
 		_ = p.poll(20)
 		reached := pool.pooled.GasPrice()
-		p.Chain = &failingOnce{Chain: pool}
+		p.chain = &failingOnce{Chain: pool}
 		for range 2 * slotsToMine {
 			pool.pooled = nil
 			_ = p.poll(1)
@@ -215,12 +216,12 @@ type failingOnce struct {
 	failed bool
 }
 
-func (f *failingOnce) Broadcast(ctx context.Context, tx *types.Transaction, isRoutine func(error) bool) []error {
+func (f *failingOnce) SendTransaction(ctx context.Context, tx *types.Transaction) error {
 	if f.failed {
-		return f.Chain.Broadcast(ctx, tx, isRoutine)
+		return f.Chain.SendTransaction(ctx, tx)
 	}
 	f.failed = true
-	return []error{rpcError("internal error")}
+	return rpcError("internal error")
 }
 
 func TestEveryRejectionExplainsAMinimumAboveTheLimit(t *testing.T) {
@@ -254,12 +255,12 @@ type rotation struct {
 	err            error
 }
 
-func (r *rotation) Broadcast(ctx context.Context, tx *types.Transaction, isRoutine func(error) bool) []error {
+func (r *rotation) SendTransaction(ctx context.Context, tx *types.Transaction) error {
 	defer func() { r.sends++ }()
 	if r.sends%r.servers > 0 {
-		return []error{r.err}
+		return r.err
 	}
-	return r.Chain.Broadcast(ctx, tx, isRoutine)
+	return r.Chain.SendTransaction(ctx, tx)
 }
 
 // The chain silently drops low bids, so only a raise can get the transaction mined.
@@ -271,7 +272,7 @@ func TestRaisesGetPastFaultyServers(t *testing.T) {
 		for servers := 2; servers <= 5; servers++ {
 			pool := &legacyPool{suggested: 0.1, most: 50}
 			withPoller(t, pool, func(p *poller) {
-				p.Chain = &rotation{Chain: pool, servers: servers, err: fault}
+				p.chain = &rotation{Chain: pool, servers: servers, err: fault}
 				for range 1000 {
 					pool.pooled = nil
 					if _ = p.poll(1); pool.pooled != nil && pool.pooled.GasPrice().Cmp(gwei(1)) >= 0 {

@@ -182,8 +182,8 @@ func (*recordedChain) EstimateGas(context.Context, ethereum.CallMsg) (uint64, er
 	return params.TxGas, nil
 }
 
-func (c *recordedChain) Broadcast(_ context.Context, tx *types.Transaction, _ func(error) bool) []error {
-	return []error{c.add(tx)}
+func (c *recordedChain) SendTransaction(_ context.Context, tx *types.Transaction) error {
+	return c.add(tx)
 }
 
 func (c *recordedChain) add(tx *types.Transaction) error {
@@ -204,7 +204,7 @@ func (c *recordedChain) push(s *sender.Sender, neededPercentile float64) (price 
 		head := &types.Header{
 			Number: big.NewInt(int64(c.head)), BaseFee: wei(c.blocks[c.head].base), Time: uint64(time.Now().Unix()),
 		}
-		_, err := s.SetAccount(ctx, sender.Account{Head: head, Slot: uint64(c.head), Balance: s.MaxSpend}, time.Now())
+		_, err := s.SetAccount(ctx, sender.Account{ChainID: big.NewInt(1), Head: head, Slot: uint64(c.head), Balance: s.MaxSpend}, time.Now())
 		if err == nil && !s.IsBusy(time.Now()) {
 			err = s.Send(ctx, nil)
 		}
@@ -250,11 +250,11 @@ func (r recording) replay(t *testing.T, neededPercentile float64, scratch string
 	synctest.Test(t, func(t *testing.T) {
 		for start := edgeBlocks; start < len(r.blocks)-edgeBlocks; start++ {
 			chain := &recordedChain{recording: r, t: t, head: start}
-			s := sender.New(sender.Options{
-				Chain: chain, ChainID: big.NewInt(1), Key: key, MaxFee: replayMaxFee, MaxSpend: wei(params.Ether),
+			wallet := &sender.Wallet{
+				Key: key, MaxFee: replayMaxFee, MaxSpend: wei(params.Ether),
 				Ledger: spending.New(func() string { return filepath.Join(scratch, "spent") }),
-				Log:    slog.New(slog.DiscardHandler),
-			})
+			}
+			s := wallet.NewSender(chain, "provider", slog.New(slog.DiscardHandler))
 			price, mined := chain.push(s, neededPercentile)
 			delays = append(delays, float64(chain.head-start))
 			paid += price

@@ -88,9 +88,9 @@ func TestOnlyARejectionFreesTheReservedCost(t *testing.T) {
 	} {
 		pool := &legacyPool{suggested: 1, most: 50}
 		withPoller(t, pool, func(p *poller) {
-			p.Chain = &rotation{Chain: pool, servers: 100, sends: 1, err: c.err}
+			p.chain = &rotation{Chain: pool, servers: 100, sends: 1, err: c.err}
 			_ = p.poll(1)
-			reserved := p.Ledger.Reserved(0)
+			reserved := p.Ledger.Cost(0)
 			if isReserved := reserved != nil && reserved.Sign() > 0; isReserved != c.mayBeSent {
 				p.t.Errorf("%v: %v wei are reserved, want a reservation: %t", c.err, reserved, c.mayBeSent)
 			}

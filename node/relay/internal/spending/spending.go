@@ -1,19 +1,20 @@
 // Package spending owns the total of the fees that a relay has paid today. It may use one file and the clock, but no
 // network.
 //
-// A transaction counts at its maximum cost from before it is sent until its receipt shows the actual cost. The total
-// is stored, so that the daily limit still applies to a relay that keeps restarting.
+// A transaction counts at its maximum cost from before it is sent, and then at what left the account. The total is
+// stored, so that the daily limit still applies to a relay that keeps restarting.
 package spending
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"math/big"
 	"os"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/ethereum/go-ethereum/params"
@@ -21,59 +22,83 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/atomicfile"
 )
 
-const secondsPerDay = 24 * 60 * 60
+const (
+	secondsPerDay = 24 * 60 * 60
+	// openNonces is how many nonces back a cost can still be corrected, as after a reorg.
+	openNonces = 64
+)
 
 // Ledger is the spending of one account. Days are in UTC by the local clock, so that no RPC response can reset
-// the total. It is not safe for concurrent use.
+// the total. It is safe for concurrent use.
 type Ledger struct {
-	path     func() string
-	day      int64               // days since the Unix epoch
-	reserved map[uint64]*big.Int // by nonce: the part of the day's total that no receipt has confirmed yet
+	path func() string
+
+	mu      sync.Mutex
+	day     int64             // days since the Unix epoch
+	charges map[uint64]Charge // by nonce, because only one transaction per nonce can be mined
 }
 
 // New returns a ledger. path is a function because the file's name includes the chain ID, which may be corrected.
-func New(path func() string) *Ledger { return &Ledger{path: path, reserved: map[uint64]*big.Int{}} }
+func New(path func() string) *Ledger { return &Ledger{path: path, charges: map[uint64]Charge{}} }
 
-// Spent returns today's total in wei, given the account's next nonce. It omits reservations from that nonce on,
+// Spent returns today's total in wei, given the account's next nonce. It omits the charges from that nonce on,
 // because those transactions have not been mined.
 func (l *Ledger) Spent(next uint64) (*big.Int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	total, err := l.read()
 	if err != nil {
 		return nil, err
 	}
-	for nonce, cost := range l.reserved {
-		if nonce >= next {
-			total.Sub(total, cost)
-		}
-	}
-	return total, nil
+	return total.Sub(total, l.sumFrom(next)), nil
 }
 
-// Reserved returns the amount that is reserved for a nonce.
-func (l *Ledger) Reserved(nonce uint64) *big.Int { return cmp.Or(l.reserved[nonce], new(big.Int)) }
-
-// Reserve replaces the amount that is reserved for a nonce. Only one transaction per nonce can be mined.
-func (l *Ledger) Reserve(nonce uint64, cost *big.Int) error { return l.replace(nonce, cost, cost) }
-
-// Settle replaces a nonce's reservation with the cost from its receipt.
-func (l *Ledger) Settle(nonce uint64, cost *big.Int) error {
-	defer delete(l.reserved, nonce)
-	return l.replace(nonce, cost, new(big.Int))
+// Cost returns what a nonce counts for.
+func (l *Ledger) Cost(nonce uint64) *big.Int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.cost(nonce)
 }
 
-func (l *Ledger) replace(nonce uint64, cost, reserved *big.Int) error {
+// Record changes a nonce's charge, and stores the new total.
+func (l *Ledger) Record(nonce uint64, change func(*Charge)) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	total, err := l.read()
 	if err != nil {
 		return err
 	}
-	if err := l.write(total.Add(total, cost).Sub(total, l.Reserved(nonce)), nonce, reserved); err != nil {
+	before, old := l.sumFrom(0), l.charges[nonce]
+	charge := old
+	charge.Drops = map[string]*big.Int{}
+	maps.Copy(charge.Drops, old.Drops)
+	change(&charge)
+	if l.charges[nonce] = charge; charge.Offered == nil && charge.Gas == nil { // another program has used the nonce
+		delete(l.charges, nonce)
+	}
+	difference := before.Sub(l.sumFrom(0), before)
+	if difference.Sign() == 0 && old.IsReservation() == charge.IsReservation() {
+		return nil
+	}
+	if err := l.write(total.Add(total, difference)); err != nil {
+		l.charges[nonce] = old
 		return fmt.Errorf("track spending: %w", err)
 	}
-	l.reserved[nonce] = reserved
+	maps.DeleteFunc(l.charges, func(each uint64, _ Charge) bool { return !charge.IsReservation() && each+openNonces < nonce })
 	return nil
 }
 
-// read returns the total in the file. The reservations are part of it, so they end when it is reset.
+func (l *Ledger) sumFrom(first uint64) *big.Int {
+	sum := new(big.Int)
+	for nonce := range l.charges {
+		if nonce >= first {
+			sum.Add(sum, l.cost(nonce))
+		}
+	}
+	return sum
+}
+
+// read returns the total in the file. The charges are part of it, so they end when it is reset.
 func (l *Ledger) read() (*big.Int, error) {
 	var day int64
 	total := new(big.Int)
@@ -81,9 +106,9 @@ func (l *Ledger) read() (*big.Int, error) {
 	if err == nil {
 		fields, nonce, reserved := bytes.NewReader(content), uint64(0), new(big.Int)
 		_, err = fmt.Fscan(fields, &day, new(uint64), total)
-		// The last reservation may be most of the daily limit, so a restart must not mistake it for a payment.
-		if _, missing := fmt.Fscan(fields, new(big.Int), &nonce, reserved); missing == nil && reserved.Sign() > 0 {
-			l.reserved[nonce] = reserved
+		// A reservation may be most of the daily limit, so a restart must not mistake it for a payment.
+		if _, missing := fmt.Fscan(fields, new(big.Int), &nonce, reserved); missing == nil && len(l.charges) == 0 {
+			l.charges[nonce] = Charge{Offered: reserved}
 		}
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -91,13 +116,20 @@ func (l *Ledger) read() (*big.Int, error) {
 	}
 	l.day = time.Now().Unix() / secondsPerDay
 	if day != l.day {
-		clear(l.reserved)
+		clear(l.charges)
 		total.SetInt64(0)
 	}
 	return total, nil
 }
 
-func (l *Ledger) write(total *big.Int, nonce uint64, reserved *big.Int) error {
+// write stores the total, and the largest reservation in it.
+func (l *Ledger) write(total *big.Int) error {
+	nonce, reserved := uint64(0), new(big.Int)
+	for each, charge := range l.charges {
+		if charge.IsReservation() && charge.Offered.Cmp(reserved) > 0 {
+			nonce, reserved = each, charge.Offered
+		}
+	}
 	line := fmt.Appendln(nil, l.day, 0, total, 0, nonce, reserved) // the zeros are part of the stored format
 	return atomicfile.Write(l.path(), line, 0o666)
 }

@@ -1,0 +1,90 @@
+package relay
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/evmrpc"
+	"github.com/gossip-price/gossip-price/node/relay/internal/providers"
+	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
+)
+
+const providersRemedy = "Fix or replace that provider in GP_RELAYRPC. The relay returns to a provider once it works."
+
+var (
+	errSlow  = errors.New("it responds much more slowly than another provider, or not at all")
+	errStale = errors.New("the RPC reports older prices than the contract has had")
+)
+
+// viewFault returns why the lane's view of the contract isn't current, or nil.
+func (s *status) viewFault() error {
+	if err := cmp.Or(s.readErr, s.behindErr, s.staleErr); err != nil || !s.isSlow {
+		return err
+	}
+	return errSlow
+}
+
+// fault returns what is wrong with the lane's provider, or nil. A failed push counts only if another lane's worked,
+// because the account or the chain may be the cause.
+func (s *status) fault() error {
+	if err := cmp.Or(s.viewFault(), s.claimErr); err != nil || s.demotedAt().IsZero() {
+		return err
+	}
+	cause := cmp.Or(s.lastErr, errors.New("it had no price mined in time"))
+	return fmt.Errorf("a push worked through another provider, but not through this one: %w", cause)
+}
+
+// checkHead returns an error if another lane had a much later block before this lane got head.
+func (l *lane) checkHead(head evmrpc.Block) error {
+	for _, other := range l.statuses() {
+		if other.seen != nil && other.lane != l && providers.IsBehind(head, other.head) {
+			return fmt.Errorf("it is at block %s, but the chain has reached %s", head.Number, other.head.Number)
+		}
+	}
+	return nil
+}
+
+// staleness tracks the mined pushes that a lane's view of the contract doesn't show. Paying for them again wouldn't
+// help, so the lane pauses. The pause ends, and doubles each time, because a reorg can really undo a push.
+type staleness struct {
+	pause    time.Duration
+	until    time.Time
+	refusals int // of prices that the contract has had, although the view lacks them
+}
+
+// checkState compares the view with the pushes that have just been mined.
+func (l *lane) checkState(v *view, settled sender.Settlement) {
+	isShown := func(row consensus.Row) bool {
+		return !v.stored[slices.Index(l.Pairs, row.Pair)].Round.Before(row.RoundTime.Time)
+	}
+	if len(settled.Pushed) == 0 || v.isNew || slices.ContainsFunc(settled.Pushed, isShown) {
+		return
+	}
+	l.stale.pause = min(max(2*l.stale.pause, time.Minute), time.Hour)
+	if !settled.IsProven && l.stale.pause == time.Minute { // without a receipt, one push may just have reverted
+		return
+	}
+	l.stale.until = time.Now().Add(l.stale.pause)
+	l.note(func(s *laneStatus) { s.staleErr = errStale })
+}
+
+// providerFaults names the provider in use and describes the faulty ones. It returns "" if none is faulty. It also does
+// if there is only one provider, whose errors are then the relay's.
+func (r *Relay) providerFaults() string {
+	var parts []string
+	for _, s := range r.statuses() {
+		if err := s.fault(); err != nil && len(r.lanes) > 1 {
+			parts = append(parts, fmt.Sprintf("%s: %v", s.lane.provider.Name, err))
+		}
+	}
+	slices.Sort(parts)
+	if s := r.snapshot(); len(parts) > 0 && s.seen != nil && s.readErr == nil {
+		parts = slices.Insert(parts, 0, "using "+s.lane.provider.Name)
+	}
+	return strings.Join(parts, "; ")
+}
