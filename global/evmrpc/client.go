@@ -43,6 +43,15 @@ type Block struct {
 	Time   time.Time
 }
 
+// StalledAfter is the age of a latest block that suggests a stalled chain or a lagging server.
+const StalledAfter = 15 * time.Second
+
+// IsBehind reports whether a server whose latest block is b has stalled, given another server's latest block. A gap of
+// one block doesn't count, because that block may just have been mined.
+func (b Block) IsBehind(other Block) bool {
+	return other.Number.Uint64() > b.Number.Uint64()+1 && min(other.Time.Sub(b.Time), time.Since(b.Time)) > StalledAfter
+}
+
 // Block returns a block's number and time. It ignores the other fields, even if they are malformed.
 func (c *Client) Block(ctx context.Context, number *big.Int) (Block, error) {
 	block, _, err := c.block(ctx, number)

@@ -11,9 +11,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/transport"
 )
 
-// maxHold caps the wait that a server can request, so that one wrong header can't freeze a price for hours. It is the
-// length of Flashbots Protect's quota period.
-const maxHold = 5 * time.Minute
+// maxHold caps the wait that a server can request, so that one wrong header can't freeze a price for long.
+const maxHold = time.Minute
 
 // holds tracks the waits that a server has requested with Retry-After. Each applies to one method, as quotas often do.
 type holds struct {
@@ -39,6 +38,6 @@ func (h *holds) check(method string) error {
 	if !time.Now().Before(until) {
 		return nil
 	}
-	status := fmt.Sprintf("Retry-After, so %s waits until %s", method, until.UTC().Format(time.RFC3339))
+	status := fmt.Sprintf("a rate limit with Retry-After, so %s waits until %s", method, until.UTC().Format(time.RFC3339))
 	return rpc.HTTPError{StatusCode: http.StatusTooManyRequests, Status: status}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"net/url"
 	"regexp"
 	"strings"
@@ -105,4 +106,17 @@ func hideSecrets(text, rpcURL string) string {
 		}
 	}
 	return text
+}
+
+// DomainOf returns the part of a URL that names its provider. Subdomains are left out, because some contain an API key.
+func DomainOf(rpcURL string) string {
+	u, err := url.Parse(rpcURL)
+	if err != nil {
+		return "invalid URL"
+	}
+	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
+		return u.Host
+	}
+	labels := strings.Split(u.Host, ".")
+	return strings.Join(labels[max(len(labels)-2, 0):], ".")
 }

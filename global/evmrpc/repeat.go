@@ -32,10 +32,13 @@ func (r *Repeating) CallContext(ctx context.Context, result any, method string, 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	first := make(chan outcome, 1)
-	for {
+	for count := 0; ; count++ {
 		calls.Go(func() {
 			var o outcome
 			o.err = r.Next.CallContext(ctx, &o.raw, method, params...)
+			if count > 0 && KindOf(o.err) == RateLimited { // the server may only be rejecting the repeat
+				return
+			}
 			select {
 			case first <- o:
 			default:

@@ -151,9 +151,15 @@ func (s *service) Pairs() []price.Pair {
 		return preferred
 	}
 	rank := func(pair price.Pair) uint { return uint(slices.Index(preferred, pair)) } // -1 sorts last
-	return slices.SortedFunc(maps.Keys(s.latest), func(a, b price.Pair) int {
+	pairs := slices.SortedFunc(maps.Keys(s.latest), func(a, b price.Pair) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b))
 	})
+	for _, pair := range slices.Sorted(maps.Keys(s.halted)) { // such as an average whose window is filling
+		if _, hasPrice := s.latest[pair]; !hasPrice {
+			pairs = append(pairs, pair)
+		}
+	}
+	return pairs
 }
 
 func (s *service) Latest(pair price.Pair) (history.Latest, error) {

@@ -155,6 +155,10 @@ func TestMirrorReportsAHaltBeforeThePairsFirstPrice(t *testing.T) {
 			t.Errorf("%s: got halted %t and the error %v, want not found and halted %t", pair, latest.Halted, err, want)
 		}
 	}
+	s.advance(&consensus.Row{Pair: "ETH-USD", RoundTime: consensus.Time{Time: time.Now()}})
+	if got, want := s.Pairs(), []price.Pair{"ETH-USD", "EUR-USD"}; !slices.Equal(got, want) {
+		t.Errorf("got the pairs %v, want %v, so that /v1/halts lists EUR-USD", got, want)
+	}
 }
 
 func TestPriceCheckNamesAPairOfTheDirectoryThatHasNoPrice(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/big"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -82,10 +81,6 @@ func (r *Relay) previousChain() (chainID *big.Int) {
 		}
 	}
 	return chainID
-}
-
-func (r *Relay) spendingPath() string {
-	return filepath.Join(r.DataDir, r.spendingFile(r.chain.Load()))
 }
 
 func (r *Relay) spendingFile(chainID *big.Int) string {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/evmrpc"
-	"github.com/gossip-price/gossip-price/node/relay/internal/providers"
 	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
 )
 
@@ -18,16 +18,12 @@ const providersRemedy = "Fix or replace that provider in GP_RELAYRPC. The relay 
 
 var (
 	errSlow  = errors.New("it responds much more slowly than another provider, or not at all")
+	errLate  = errors.New("no transaction of its own was mined in time")
 	errStale = errors.New("the RPC reports older prices than the contract has had")
 )
 
 // viewFault returns why the lane's view of the contract isn't current, or nil.
-func (s *status) viewFault() error {
-	if err := cmp.Or(s.readErr, s.behindErr, s.staleErr); err != nil || !s.isSlow {
-		return err
-	}
-	return errSlow
-}
+func (s *status) viewFault() error { return cmp.Or(s.readErr, s.behindErr, s.staleErr, s.slowErr) }
 
 // fault returns what is wrong with the lane's provider, or nil. A failed push counts only if another lane's worked,
 // because the account or the chain may be the cause.
@@ -35,14 +31,14 @@ func (s *status) fault() error {
 	if err := cmp.Or(s.viewFault(), s.claimErr); err != nil || s.demotedAt().IsZero() {
 		return err
 	}
-	cause := cmp.Or(s.lastErr, errors.New("it had no price mined in time"))
-	return fmt.Errorf("a push worked through another provider, but not through this one: %w", cause)
+	return fmt.Errorf("another provider had to deliver its push, so it goes last until %s: %w",
+		global.RFC3339(s.overtaken.Add(demotionTime)), cmp.Or(s.lastErr, errLate))
 }
 
 // checkHead returns an error if another lane had a much later block before this lane got head.
 func (l *lane) checkHead(head evmrpc.Block) error {
 	for _, other := range l.statuses() {
-		if other.seen != nil && other.lane != l && providers.IsBehind(head, other.head) {
+		if other.seen != nil && other.lane != l && head.IsBehind(other.head) {
 			return fmt.Errorf("it is at block %s, but the chain has reached %s", head.Number, other.head.Number)
 		}
 	}
@@ -61,6 +57,10 @@ type staleness struct {
 func (l *lane) checkState(v *view, settled sender.Settlement) {
 	isShown := func(row consensus.Row) bool {
 		return !v.stored[slices.Index(l.Pairs, row.Pair)].Round.Before(row.RoundTime.Time)
+	}
+	if v.isNew || settled.HasReverted {
+		l.stale = staleness{}
+		l.note(func(s *laneStatus) { s.staleErr = nil })
 	}
 	if len(settled.Pushed) == 0 || v.isNew || slices.ContainsFunc(settled.Pushed, isShown) {
 		return

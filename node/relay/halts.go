@@ -47,10 +47,10 @@ func (r *Relay) isOverdue(s *status, seen seenPrice, now time.Time) bool {
 
 // isHalted reports whether a halt explains why the on-chain price of r.Pairs[i] is overdue. That lasts beyond the
 // halt, for as long as the first price may take to be signed, and then until that price's deadline. A
-// halt never excuses a wrong or missing price.
+// halt never excuses a wrong price, and a missing one only while an average is filling.
 func (r *Relay) isHalted(s *status, i int, now time.Time) bool {
 	if i >= len(s.seen) || s.seen[i].Price == nil || !r.isOverdue(s, s.seen[i], now) {
-		return false
+		return r.isFilling(s, i, now)
 	}
 	haltedAt := s.haltedAt[r.Pairs[i]]
 	isUnexcused := func(p duePrice) bool { return p.corrects || p.Received.After(haltedAt) }

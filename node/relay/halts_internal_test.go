@@ -138,7 +138,7 @@ func TestRelayIsReadyWhileAnAverageIsFilling(t *testing.T) {
 		}
 		report()
 		r.stayReady(haltInterval)
-		r.expectChain(health.OK, "consumers get none for ETH30M-USD until the average's window has filled")
+		r.expectChain(health.Warning, "no price yet for ETH30M-USD", "still filling")
 		if text := r.checkChain().Detail + r.log.String(); strings.Contains(text, upToDate) {
 			w.t.Errorf("want no claim that the contract is up to date:\n%s", text)
 		}

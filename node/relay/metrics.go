@@ -40,7 +40,7 @@ func (r *Relay) registerGauges() {
 			Name: "gossip_price_relay_round_seconds",
 			Help: "Unix time of the round of the pair's on-chain price, or 0 if there is none.",
 		}, func(s *status) float64 {
-			if s.seen == nil || s.seen[i].Price == nil {
+			if i >= len(s.seen) || s.seen[i].Price == nil {
 				return 0
 			}
 			return float64(s.seen[i].Round.Unix())
@@ -48,9 +48,7 @@ func (r *Relay) registerGauges() {
 		gauge(prometheus.GaugeOpts{
 			Name: "gossip_price_relay_halted",
 			Help: "1 if the pair's on-chain price is overdue because the nodes report a halt or a filling average, else 0.",
-		}, func(s *status) float64 {
-			return global.OneIf(r.isHalted(s, i, time.Now()) || r.isFilling(s, i, time.Now()))
-		})
+		}, func(s *status) float64 { return global.OneIf(r.isHalted(s, i, time.Now())) })
 		gauge(prometheus.GaugeOpts{
 			Name: "gossip_price_relay_paused",
 			Help: "1 if the pair is paused on chain, so that consumers get no price, else 0.",

@@ -1,8 +1,12 @@
 package relay
 
 import (
+	"errors"
 	"slices"
 	"time"
+
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
 )
 
 // This file decides which lane pushes. The first lane does so at once. A spare waits, so that it doesn't see a private
@@ -14,12 +18,22 @@ import (
 // demotionTime is how long an overtaken lane goes last. Each return to a faulty provider delays one push.
 const demotionTime = 3 * time.Minute
 
-// task tracks a lane's work on the due prices, until a price reaches the contract or none is left.
+// work identifies what a lane could send. It changes once the most urgent price has arrived, so progress on other pairs
+// doesn't hold a spare back. It is zero if there is nothing to send.
+type work struct {
+	pair       price.Pair // the most urgent one
+	replaces   time.Time  // the round of that pair's stored price
+	needsBlock bool
+}
+
+// task tracks a lane's attempts at some work.
 type task struct {
-	since  time.Time // when the lane could first have sent something, or zero
-	quiet  bool      // the chain was quiet then
-	isLate bool      // the lanes ahead have had their time
-	tries  int       // polls that sent a transaction, or failed to
+	work
+	since     time.Time
+	isLate    bool // the lanes ahead have had their time
+	isLimited bool // the last try hit one of the relay's own limits
+	isPatient bool // the errors of the lanes ahead may be from before that limit was lifted
+	tries     int  // polls that sent a transaction, or failed to
 }
 
 // demotedAt returns when the lane was overtaken, or zero if that no longer counts.
@@ -37,24 +51,32 @@ func (l *lane) ahead() []status {
 }
 
 // mustWait reports whether to leave the work to a lane ahead. No provider's claim can prolong the wait.
-func (l *lane) mustWait(v *view, hasWork bool) bool {
+func (l *lane) mustWait(current work) bool {
 	const slack = busyInterval / 2 // so that one poll interval never ends the wait, even on a fast chain
-	if !hasWork || v.Quiet != l.task.quiet {
-		l.task.since = time.Time{}
-	}
-	if hasWork && l.task.since.IsZero() {
-		l.task.since, l.task.quiet = time.Now(), v.Quiet
+	if current != l.task.work {
+		l.task = task{work: current, since: time.Now()}
 	}
 	allowed := max(blocksPerTurn*l.timing.blockTime(), busyInterval) + slack + readsPerPoll*l.timing.readTime
-	l.task.isLate = hasWork && time.Since(l.task.since) > allowed
-	return !l.task.isLate && slices.ContainsFunc(l.ahead(), func(s status) bool { return s.viewFault() == nil && s.pushErr == nil })
+	l.task.isLate = current != work{} && time.Since(l.task.since) > allowed
+	isWorking := func(s status) bool { return s.viewFault() == nil && (s.pushErr == nil || l.task.isPatient) }
+	return !l.task.isLate && slices.ContainsFunc(l.ahead(), isWorking)
+}
+
+// noteTry counts a try. The relay's own limits hold back all lanes alike, so a spare that has hit one makes only dry
+// runs. Once one passes, its wait starts again. Otherwise it would race the first lane as soon as gas is affordable.
+func (l *lane) noteTry(err error) {
+	if l.task.tries++; l.sender.IsDryRun && err == nil {
+		l.task = task{work: l.task.work, since: time.Now(), isPatient: true}
+		l.wakeLanes()
+	}
+	_, l.task.isLimited = errors.AsType[sender.LimitError](err)
 }
 
 // overtake demotes the lanes ahead that have failed, after this lane has delivered a price. It must have succeeded at
 // the first try, or else the chain may have been the problem. Nobody waits for a lane that can't read, so it can stay.
 func (l *lane) overtake() {
 	for _, s := range l.ahead() {
-		if l.task.tries == 1 && s.readErr == nil && (l.task.isLate || s.lastErr != nil || s.isSlow) {
+		if l.task.tries == 1 && s.readErr == nil && (l.task.isLate || s.lastErr != nil || s.slowErr != nil) {
 			s.lane.note(func(s *laneStatus) { s.overtaken = time.Now() })
 		}
 	}

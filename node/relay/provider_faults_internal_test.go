@@ -156,16 +156,16 @@ func providerFaults() []providerFaultCase {
 
 		{"cannot read", always(on("eth_call", reject("internal error"))), "internal error"},
 		{"cannot push", always(on(sendMethod, reject("read-only plan"))), "read-only plan"},
-		{"loses pushes", always(on(sendMethod, lose)), "no price mined"},
+		{"loses pushes", always(on(sendMethod, lose)), "mined in time"},
 		{"says every bid is too low", always(on(sendMethod, reject("transaction underpriced"))), "underpriced"},
 		{"says every nonce is used", always(on(sendMethod, reject("nonce too low"))), "nonce too low"},
 		{"code 3", always(on("eth_estimateGas", unknownBlock)), "Unknown block"},
 		{"says every push reverts", always(on("eth_estimateGas", reject("execution reverted"))), "reverted"},
-		{"says no price is new", always(on("eth_estimateGas", refuse("NothingNew"))), "no price mined"},
+		{"says no price is new", always(on("eth_estimateGas", refuse("NothingNew"))), "mined in time"},
 
 		{"stalled", stalled, "at block"},
-		{"a block behind", behind(1), "no price mined"},
-		{"three blocks behind", behind(3), "no price mined"},
+		{"a block behind", behind(1), "mined in time"},
+		{"three blocks behind", behind(3), "mined in time"},
 		{"no balance", always(on("eth_getBalance", returning("0x0"))), "balance is 0"},
 		{"no nonce", always(on("eth_getTransactionCount", returning("0x0"))), "nonce is 0"},
 		{"frozen nonce", frozenNonce, "nonce"},
@@ -173,7 +173,7 @@ func providerFaults() []providerFaultCase {
 		{"nonce too high", always(nonceOffBy(1)), "nonce"},
 		{"base fee too high", always(on("eth_getBlockByNumber", withField("baseFeePerGas", "0xffffffffff"))), "gas costs"},
 
-		{"time ahead", always(inflated("timestamp", 120)), "no price mined"},
+		{"time ahead", always(inflated("timestamp", 120)), "mined in time"},
 		{"later block", always(inflated("number", 1000)), "not found"},
 		{"old state", oldState, "older prices"},
 		{"base fee near the limit", always(on("eth_getBlockByNumber", withField("baseFeePerGas", "0xa3e9ab800"))), "fees over"},
@@ -182,11 +182,11 @@ func providerFaults() []providerFaultCase {
 		{"low gas estimate", always(on("eth_estimateGas", returning("0x9c40"))), ""},
 		{"huge gas estimate", always(on("eth_estimateGas", returning("0xe4e1c0"))), "gas limit too high"},
 		{"nonce of Flashbots Protect", always(on("eth_getTransactionCount", returning(hexutil.Uint64(1e9+1)))), "nonce"},
-		{"invents receipts", always(inventReceipts), "no price mined"},
+		{"invents receipts", always(inventReceipts), "mined in time"},
 		{"no receipts", always(withoutReceipts(passThrough)), ""},
 		{"nonce too high, no receipts", always(withoutReceipts(nonceOffBy(1))), "nonce"},
 		{"old state, no receipts", func(w *world) rpcHandler { return withoutReceipts(oldState(w)) }, "older prices"},
 		{"false data fee", always(withReceiptFields(map[string]any{"l1Fee": "0xde0b6b3a7640000"})), ""},
-		{"forwards late", always(on(sendMethod, forwardLate)), "no price mined"},
+		{"forwards late", always(on(sendMethod, forwardLate)), "mined in time"},
 	}
 }

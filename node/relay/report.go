@@ -74,7 +74,7 @@ func (r *Relay) reportLoop(ctx context.Context) {
 // reportWarning logs a problem while its finding isn't empty, subject to throttling, and then its recovery.
 func (r *Relay) reportWarning(warning *recurringWarning, problem, recovery string, finding slog.Attr, remedy string) {
 	if text := finding.Value.String(); text != "" && warning.raise(text) {
-		r.Log.Warn(problem, finding, "remedy", remedy)
+		r.Log.Warn(problem, finding, slog.String("remedy", remedy))
 	} else if text == "" && warning.active {
 		r.Log.Info(recovery)
 		warning.resolve()

@@ -13,8 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/accounts/abi"
+	"github.com/ethereum/go-ethereum/accounts/abi/bind/v2"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/gossip-price/gossip-price/node/health"
@@ -79,7 +82,7 @@ func TestSpendingMatchesReceipts(t *testing.T) {
 				for i := range 3 {
 					w.deliver(strconv.Itoa(4000+100*i), r)
 				}
-				w.wait(settle)
+				w.skip(idleInterval) // the last poll may have had the fault
 				if got, want := r.gauge("spent"), w.feesPaid(); got != want || w.latest("ETH-USD") != "4200.00" {
 					w.t.Errorf("counted %g with price %s, want %g and 4200.00:\n%s", got, w.latest("ETH-USD"), want, r.log)
 				}
@@ -136,6 +139,30 @@ func TestSpendingIsWhatLeftTheAccount(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The provider's balance shows a data fee only once the receipt has been requested, and a price is always due.
+func TestDataFeeCountsIfTheBalanceLagsBehindTheReceipt(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		const fee = params.Ether / 250
+		var receipts atomic.Int64
+		r := w.startWithRPC(func(c *call) rpcResponse {
+			if c.Method == receiptMethod {
+				receipts.Add(1)
+			}
+			if c.Method == "eth_getBalance" {
+				var balance hexutil.Big
+				w.check(json.Unmarshal(c.pass().Result, &balance))
+				return result(hexutil.Uint64(balance.ToInt().Int64() - fee*receipts.Load()))
+			}
+			return withDataFee(fee)(c)
+		}, func(o *Options) { o.MaxSpend = big.NewInt(params.Ether / 100) })
+		w.moveEachSecond(3*settle, func() {}, r)
+		if w.paid() != 3 {
+			w.t.Errorf("paid for %d pushes, want 3:\n%s", w.paid(), r.log)
+		}
+	})
 }
 
 // The first provider invents a fee of half the daily limit, in both its receipts and its balances.
@@ -199,6 +226,13 @@ func TestSpendingAssumesMaxCostWithoutEvidence(t *testing.T) {
 			with(t, func(w *world) {
 				r := w.startWithRPC(w.charging(-params.Ether/10, on(receiptMethod, fault))) // a deposit hides the drop
 				w.deliver("3000", r)
+				r.rpc.set(w.charging(-params.Ether/10, withoutReceipts(on(sendMethod, func(c *call) rpcResponse {
+					if c.tx().Nonce() > 0 {
+						return lose(c)
+					}
+					return c.pass()
+				}))))
+				w.deliver("2700", r) // its rejection proves that the first nonce is used
 				if got, want := r.gauge("spent"), spending.Ether(r.rpc.sent()[0].Cost()); got != want {
 					w.t.Errorf("counted %g, want %g", got, want)
 				}
@@ -310,4 +344,32 @@ func TestBudgetWarnsFromHalfOfTheLimitUntilMidnight(t *testing.T) {
 			w.t.Errorf("after midnight: checks = %v, want no budget warning", r.Checks())
 		}
 	})
+}
+
+// The operator withdraws funds with the nonce of a lost push, on a rollup whose receipts omit a small fee.
+func TestWithdrawalIsNoFee(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		const fee = params.Ether / 10_000
+		r := w.startWithRPC(w.charging(fee, passThrough), func(o *Options) { o.MaxSpend = big.NewInt(params.Ether / 20) })
+		w.deliver("3000", r)
+		r.rpc.set(w.charging(fee, on(sendMethod, lose)))
+		w.deliver("2700", r)
+		w.withdraw(params.Ether / 2)
+		w.wait(settle)
+		r.rpc.set(w.charging(fee, passThrough))
+		w.deliver("2400", r)
+		if got := r.gauge("spent"); got > 0.002 || w.latest("ETH-USD") != "2400.00" {
+			w.t.Errorf("counted %g with price %s, want at most 0.002 and 2400.00:\n%s", got, w.latest("ETH-USD"), r.log)
+		}
+	})
+}
+
+// withdraw sends funds from the first payer to the contract's owner, as another program would.
+func (w *world) withdraw(wei int64) {
+	secret := w.payers[0].Secret()
+	options := bind.NewKeyedTransactor(crypto.ToECDSAUnsafe(secret[:]), params.AllDevChainProtocolChanges.ChainID)
+	options.Value, options.GasLimit = big.NewInt(wei), params.TxGas
+	_, err := bind.NewBoundContract(w.owner.From, abi.ABI{}, w.client, w.client, w.client).RawTransact(options, nil)
+	w.check(err)
 }

@@ -56,7 +56,7 @@ type laneStatus struct {
 
 	// Signs of a faulty provider.
 	polledAt  time.Time // start of the last finished poll
-	isSlow    bool      // a request has hung since then, and that isn't so in every lane
+	slowErr   error     // a request has hung since then, while another lane is prompt; set by statuses
 	behindErr error     // its latest block is old
 	staleErr  error     // its state is older than a mined push
 	claimErr  error     // its nonce or fees are wrong
@@ -84,8 +84,11 @@ func (r *Relay) statuses() (all []status) {
 	isPrompt := func(l *lane) bool { return !isSlow(l) && l.own.unreadFor(time.Now()) < evmrpc.RepeatAfter/2 }
 	someIsPrompt := slices.ContainsFunc(r.lanes, isPrompt)
 	for _, l := range r.lanes {
-		l.own.isSlow = someIsPrompt && isSlow(l)
-		all = append(all, status{r.status, l.own})
+		s := status{r.status, l.own}
+		if someIsPrompt && isSlow(l) {
+			s.slowErr = errSlow
+		}
+		all = append(all, s)
 	}
 	slices.SortStableFunc(all, func(a, b status) int { return a.demotedAt().Compare(b.demotedAt()) })
 	return all

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -79,6 +80,13 @@ func (tr *trial) watch(length time.Duration) {
 func TestOneGoodProviderIsEnough(t *testing.T) {
 	t.Parallel()
 	const quickSeeds, seeds, episodes = 1, 24, 6
+	var allWasted atomic.Int32
+	t.Cleanup(func() {
+		const most = 10
+		if got := allWasted.Load(); got > most {
+			t.Errorf("got %d wasted pushes in all, want at most %d", got, most)
+		}
+	})
 	for i := range uint64(seeds) {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -98,6 +106,7 @@ func TestOneGoodProviderIsEnough(t *testing.T) {
 				}
 				gap := tr.gap
 				wasted := tr.expectLittleWaste()
+				allWasted.Add(int32(wasted))
 				tr.t.Logf("%d providers: %d prices, longest gap %s, %d wasted pushes", count, tr.landed, gap, wasted)
 			})
 		})
@@ -128,7 +137,8 @@ func (tr *trial) expectLittleWaste() (wasted int) {
 	}
 	tr.run(settle) // releases any transaction whose nonce was too high
 	tr.watch(2 * settle)
-	if wasted = tr.paid() - tr.landed; wasted > 0 {
+	const most = 2 // a nonce that is too high can put two pushes in one block
+	if wasted = tr.paid() - tr.landed; wasted > most {
 		tr.t.Errorf("paid for %d transactions, but %d prices landed:\n%s", tr.paid(), tr.landed, tr.relay.log)
 	}
 	paid := spending.Ether(tr.paidBy(tr.relay.running))

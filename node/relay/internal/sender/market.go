@@ -23,6 +23,8 @@ const (
 	dearFactor = 3
 	// opinionTime is how long a bid waits for the other providers' fees.
 	opinionTime = 1500 * time.Millisecond
+	// A provider whose latest block is more blocks away than this has stalled, or serves another chain.
+	opinionBlocks = 16
 )
 
 // readMarket gathers what the next bid depends on. It works without any of the RPC's fee methods.
@@ -97,7 +99,8 @@ func (s *Sender) opinions(ctx context.Context) []market {
 			continue
 		}
 		calls.Go(func() {
-			if head, err := other.chain.HeaderByNumber(ctx, nil); err == nil {
+			head, err := other.chain.HeaderByNumber(ctx, nil)
+			if err == nil && difference(head.Number, s.account.Head.Number).CmpAbs(big.NewInt(opinionBlocks)) <= 0 {
 				markets[i] = other.readFees(ctx, head)
 			}
 		})

@@ -148,7 +148,7 @@ func mayForbidRaise(err error) bool {
 
 // needsSmallerBatch reports whether a smaller batch might avoid err.
 func needsSmallerBatch(err error) bool {
-	if _, own := errors.AsType[limitError](err); own {
+	if _, own := errors.AsType[LimitError](err); own {
 		return true
 	}
 	status, isHTTP := errors.AsType[rpc.HTTPError](err)

@@ -13,15 +13,17 @@ import (
 
 // submit sends tx. Its maximum cost is reserved unless the provider rejects it.
 func (s *Sender) submit(ctx context.Context, tx offer) error {
-	var before, reserved *big.Int
+	var reserved *big.Int
 	if err := s.Ledger.Record(tx.Nonce(), func(c *spending.Charge) {
-		before, reserved = c.Offered, larger(cmp.Or(c.Offered, tx.Cost()), tx.Cost())
+		tx.reservedBefore = cmp.Or(c.Offered, new(big.Int))
+		reserved = larger(tx.reservedBefore, tx.Cost())
 		c.Offered = reserved
 	}); err != nil {
 		return err
 	}
-	earlier, others := s.sent, slices.DeleteFunc(slices.Clone(s.sent), func(o offer) bool { return o.Hash() == tx.Hash() })
-	s.share(func() { s.sent = append(others[max(len(others)+1-maxSent, 0):], tx) })
+	earlier := s.sent
+	sent := append(slices.DeleteFunc(slices.Clone(earlier), func(o offer) bool { return o.Hash() == tx.Hash() }), tx)
+	s.share(func() { s.sent = sent[max(len(sent)-maxSent, 0):] })
 	err := contracts.PlainError(s.chain.SendTransaction(ctx, tx.Transaction), s.RPC)
 	if !wasNotDelivered(err) {
 		return err
@@ -31,7 +33,7 @@ func (s *Sender) submit(ctx context.Context, tx offer) error {
 	}
 	return errors.Join(err, s.Ledger.Record(tx.Nonce(), func(c *spending.Charge) {
 		if c.Offered == reserved { // another sender may have made an offer meanwhile
-			c.Offered = cmp.Or(before, new(big.Int))
+			c.Offered = tx.reservedBefore
 		}
 	}))
 }

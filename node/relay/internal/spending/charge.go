@@ -13,8 +13,8 @@ type Charge struct {
 	Drops      map[string]*big.Int // how much the balance fell, according to each provider
 }
 
-// IsReservation reports whether nothing shows yet that the nonce has been paid for.
-func (c Charge) IsReservation() bool { return c.Offered != nil && c.Gas == nil && c.drop() == nil }
+// isReservation reports whether nothing shows yet that the nonce has been paid for.
+func (c Charge) isReservation() bool { return c.Offered != nil && c.Gas == nil && c.drop() == nil }
 
 // drop returns the smallest drop, so that one provider can't use up the daily limit for the others.
 func (c Charge) drop() (smallest *big.Int) {
@@ -26,20 +26,23 @@ func (c Charge) drop() (smallest *big.Int) {
 	return smallest
 }
 
-// isUnexplained reports whether the balance fell by more than both the offer and the receipt allow.
-func (c Charge) isUnexplained() bool {
+// unexplainedDrop returns the drop if it exceeds both the offer and the receipt, and zero otherwise.
+func (c Charge) unexplainedDrop() *big.Int {
 	drop := c.drop()
 	exceeds := func(limit *big.Int) bool { return limit == nil || drop.Cmp(limit) > 0 }
-	return drop != nil && exceeds(c.Offered) && exceeds(c.Total)
+	if drop != nil && exceeds(c.Offered) && exceeds(c.Total) {
+		return drop
+	}
+	return new(big.Int)
 }
 
 // cost returns what a nonce counts for: the drop in the balance, and at least the receipt's gas. An unexplained drop
-// counts only if it recurs, as a fee that receipts omit does, and a wrong balance doesn't.
+// counts only next to a similar one. A fee that receipts omit recurs, and a wrong balance or a withdrawal doesn't.
 func (l *Ledger) cost(nonce uint64) *big.Int {
 	c := l.charges[nonce]
-	isDoubtful := c.isUnexplained() && !l.charges[nonce-1].isUnexplained() && !l.charges[nonce+1].isUnexplained()
+	neighbors := new(big.Int).Add(l.charges[nonce-1].unexplainedDrop(), l.charges[nonce+1].unexplainedDrop())
 	switch drop := c.drop(); {
-	case drop == nil || isDoubtful:
+	case drop == nil || c.unexplainedDrop().Cmp(neighbors.Mul(neighbors, big.NewInt(similarFactor))) > 0:
 		return cmp.Or(c.Assumed, c.Offered, new(big.Int))
 	case c.Gas != nil && c.Gas.Cmp(drop) > 0:
 		return c.Gas

@@ -26,6 +26,8 @@ const (
 	secondsPerDay = 24 * 60 * 60
 	// openNonces is how many nonces back a cost can still be corrected, as after a reorg.
 	openNonces = 64
+	// similarFactor is how far a fee may exceed those of the pushes around it.
+	similarFactor = 4
 )
 
 // Ledger is the spending of one account. Days are in UTC by the local clock, so that no RPC response can reset
@@ -73,18 +75,18 @@ func (l *Ledger) Record(nonce uint64, change func(*Charge)) error {
 	charge.Drops = map[string]*big.Int{}
 	maps.Copy(charge.Drops, old.Drops)
 	change(&charge)
-	if l.charges[nonce] = charge; charge.Offered == nil && charge.Gas == nil { // another program has used the nonce
+	if l.charges[nonce] = charge; charge.Gas == nil && (charge.Offered == nil || charge.Offered.Sign() == 0) { // not the relay's
 		delete(l.charges, nonce)
 	}
 	difference := before.Sub(l.sumFrom(0), before)
-	if difference.Sign() == 0 && old.IsReservation() == charge.IsReservation() {
+	if difference.Sign() == 0 && old.isReservation() == charge.isReservation() {
 		return nil
 	}
 	if err := l.write(total.Add(total, difference)); err != nil {
 		l.charges[nonce] = old
 		return fmt.Errorf("track spending: %w", err)
 	}
-	maps.DeleteFunc(l.charges, func(each uint64, _ Charge) bool { return !charge.IsReservation() && each+openNonces < nonce })
+	maps.DeleteFunc(l.charges, func(each uint64, _ Charge) bool { return !charge.isReservation() && each+openNonces < nonce })
 	return nil
 }
 
@@ -126,7 +128,7 @@ func (l *Ledger) read() (*big.Int, error) {
 func (l *Ledger) write(total *big.Int) error {
 	nonce, reserved := uint64(0), new(big.Int)
 	for each, charge := range l.charges {
-		if charge.IsReservation() && charge.Offered.Cmp(reserved) > 0 {
+		if charge.isReservation() && charge.Offered.Cmp(reserved) > 0 {
 			nonce, reserved = each, charge.Offered
 		}
 	}
