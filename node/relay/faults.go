@@ -18,7 +18,7 @@ const providersRemedy = "Fix or replace that provider in GP_RELAYRPC. The relay 
 
 var (
 	errSlow  = errors.New("it responds much more slowly than another provider, or not at all")
-	errLate  = errors.New("no transaction of its own was mined in time")
+	errLate  = errors.New("no transaction sent through it was mined in time")
 	errStale = errors.New("the RPC reports older prices than the contract has had")
 )
 
@@ -73,8 +73,7 @@ func (l *lane) checkState(v *view, settled sender.Settlement) {
 	l.note(func(s *laneStatus) { s.staleErr = errStale })
 }
 
-// providerFaults names the provider in use and describes the faulty ones. It returns "" if none is faulty. It also does
-// if there is only one provider, whose errors are then the relay's.
+// providerFaults names the provider in use and describes the faulty ones. A sole provider's errors are the relay's.
 func (r *Relay) providerFaults() string {
 	var parts []string
 	for _, s := range r.statuses() {

@@ -32,7 +32,7 @@ type task struct {
 	since     time.Time
 	isLate    bool // the lanes ahead have had their time
 	isLimited bool // the last try hit one of the relay's own limits
-	isPatient bool // the errors of the lanes ahead may be from before that limit was lifted
+	isPatient bool // ignore the push errors of the lanes ahead, which may predate the end of that limit
 	tries     int  // polls that sent a transaction, or failed to
 }
 
@@ -50,7 +50,7 @@ func (l *lane) ahead() []status {
 	return all[:slices.IndexFunc(all, func(s status) bool { return s.lane == l })]
 }
 
-// mustWait reports whether to leave the work to a lane ahead. No provider's claim can prolong the wait.
+// mustWait reports whether to leave the work to the lanes ahead. The wait is timed locally, so they can't extend it.
 func (l *lane) mustWait(current work) bool {
 	const slack = busyInterval / 2 // so that one poll interval never ends the wait, even on a fast chain
 	if current != l.task.work {
@@ -73,7 +73,7 @@ func (l *lane) noteTry(err error) {
 }
 
 // overtake demotes the lanes ahead that have failed, after this lane has delivered a price. It must have succeeded at
-// the first try, or else the chain may have been the problem. Nobody waits for a lane that can't read, so it can stay.
+// the first try, or else the chain may have been the problem. A lane that can't read is skipped anyway.
 func (l *lane) overtake() {
 	for _, s := range l.ahead() {
 		if l.task.tries == 1 && s.readErr == nil && (l.task.isLate || s.lastErr != nil || s.slowErr != nil) {

@@ -14,9 +14,6 @@ import (
 
 // receive verifies and caches a node's rows in each lane. It returns an error if no lane finds them all valid.
 func (r *Relay) receive(ctx context.Context, node string, rows ...consensus.Row) error {
-	for _, row := range rows {
-		r.noteUnpushed(row)
-	}
 	outcomes := make([]error, len(r.lanes))
 	for i, l := range r.lanes {
 		if outcomes[i] = l.cacheRows(node, rows); errors.Is(outcomes[i], global.ErrQuorum) {
@@ -40,6 +37,7 @@ func (r *Relay) receive(ctx context.Context, node string, rows ...consensus.Row)
 func (l *lane) cacheRows(node string, rows []consensus.Row) error {
 	var first error
 	for _, row := range rows {
+		l.noteUnpushed(row)
 		added, err := l.cache.Add(node, row, time.Now())
 		if added || err == nil && l.cache.Recall(row, time.Now()) { // anyone can still push a superseded row
 			global.Notify(l.wake)

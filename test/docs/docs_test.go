@@ -21,6 +21,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/evmrpc"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
@@ -144,7 +145,8 @@ func TestGeneratedTablesAreUpToDate(t *testing.T) {
 
 	registry := prometheus.NewRegistry()
 	relay.New(relay.Options{
-		Relay: config.Relay{Pairs: []price.Pair{"ETH-USD"}}, Log: slog.New(slog.DiscardHandler), Metrics: registry,
+		Relay: config.Relay{RPC: "http://rpc.test", Pairs: []price.Pair{"ETH-USD"}}, Connections: []evmrpc.Connection{nil},
+		Log: slog.New(slog.DiscardHandler), Metrics: registry,
 	})
 	section(t, "relay metrics", metricsTable(t, registry))
 	section(t, "sources", sources())

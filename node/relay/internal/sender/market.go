@@ -19,7 +19,7 @@ const (
 	// A block that is fuller than this had competition. The relay's own batches are smaller.
 	busyBlock = 0.4
 
-	// dearFactor is how far fees may rise without a second opinion, and how far they may exceed that opinion.
+	// dearFactor is the rise in fees that triggers a comparison with other providers, and the ratio at which theirs win.
 	dearFactor = 3
 	// opinionTime is how long a bid waits for the other providers' fees.
 	opinionTime = 1500 * time.Millisecond

@@ -37,7 +37,7 @@ func (c Charge) unexplainedDrop() *big.Int {
 }
 
 // cost returns what a nonce counts for: the drop in the balance, and at least the receipt's gas. An unexplained drop
-// counts only next to a similar one. A fee that receipts omit recurs, and a wrong balance or a withdrawal doesn't.
+// counts only if an adjacent nonce has a similar one, because hidden fees recur, unlike withdrawals or wrong balances.
 func (l *Ledger) cost(nonce uint64) *big.Int {
 	c := l.charges[nonce]
 	neighbors := new(big.Int).Add(l.charges[nonce-1].unexplainedDrop(), l.charges[nonce+1].unexplainedDrop())
