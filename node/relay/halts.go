@@ -18,8 +18,7 @@ const haltInterval = 10 * time.Second
 func (r *Relay) watchHalts(ctx context.Context, nodes []*api.Client) {
 	for global.Wait(ctx, reportEvery) {
 		s := r.snapshot()
-		isOverdue := func(seen seenPrice) bool { return r.isOverdue(&s, seen, time.Now()) }
-		if !slices.ContainsFunc(s.seen, isOverdue) && len(r.lateRounds(&s)) == 0 {
+		if len(r.pairsWhere(r.isOverdue)) == 0 && len(r.lateRounds(&s)) == 0 {
 			continue
 		}
 		asked := time.Now()
@@ -41,15 +40,15 @@ func (r *Relay) watchHalts(ctx context.Context, nodes []*api.Client) {
 	}
 }
 
-func (r *Relay) isOverdue(s *status, seen seenPrice, now time.Time) bool {
-	return s.clock(now).Sub(seen.Round) > r.Heartbeat
+func (r *Relay) isOverdue(s *status, i int, now time.Time) bool {
+	return i < len(s.seen) && s.clock(now).Sub(s.seen[i].Round) > r.Heartbeat
 }
 
 // isHalted reports whether a halt explains why the on-chain price of r.Pairs[i] is overdue. That lasts beyond the
 // halt, for as long as the first price may take to be signed, and then until that price's deadline. A
 // halt never excuses a wrong price, and a missing one only while an average is filling.
 func (r *Relay) isHalted(s *status, i int, now time.Time) bool {
-	if i >= len(s.seen) || s.seen[i].Price == nil || !r.isOverdue(s, s.seen[i], now) {
+	if !r.isOverdue(s, i, now) || s.seen[i].Price == nil {
 		return r.isFilling(s, i, now)
 	}
 	haltedAt := s.haltedAt[r.Pairs[i]]

@@ -55,6 +55,11 @@ func (l *lane) mustWait(current work) bool {
 	const slack = busyInterval / 2 // so that one poll interval never ends the wait, even on a fast chain
 	if current != l.task.work {
 		l.task = task{work: current, since: time.Now()}
+		for _, other := range l.statuses() { // a lane that has just recovered joins the others' wait
+			if other.task.work == current && other.task.since.Before(l.task.since) {
+				l.task.since = other.task.since
+			}
+		}
 	}
 	allowed := max(blocksPerTurn*l.timing.blockTime(), busyInterval) + slack + readsPerPoll*l.timing.readTime
 	l.task.isLate = current != work{} && time.Since(l.task.since) > allowed

@@ -34,8 +34,7 @@ func (r *Relay) receive(ctx context.Context, node string, rows ...consensus.Row)
 }
 
 // cacheRows caches the valid rows and returns the error for the first invalid one.
-func (l *lane) cacheRows(node string, rows []consensus.Row) error {
-	var first error
+func (l *lane) cacheRows(node string, rows []consensus.Row) (first error) {
 	for _, row := range rows {
 		l.noteUnpushed(row)
 		added, err := l.cache.Add(node, row, time.Now())

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"net/http"
 	"slices"
 	"strconv"
 	"sync"
@@ -372,4 +373,21 @@ func (w *world) withdraw(wei int64) {
 	options.Value, options.GasLimit = big.NewInt(wei), params.TxGas
 	_, err := bind.NewBoundContract(w.owner.From, abi.ABI{}, w.client, w.client, w.client).RawTransact(options, nil)
 	w.check(err)
+}
+
+// The spare is down while the first provider pushes, and then reads the receipts of yesterday's pushes.
+func TestRecoveredSpareCountsNoPushAgain(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		w.skip(12*time.Hour - time.Minute)
+		r := w.startWithSpare()
+		r.rpcs[1].set(respond(http.StatusBadGateway, ""))
+		w.deliver("2700", r.running)
+		w.skip(time.Minute)
+		r.rpcs[1].set(passThrough)
+		w.wait(3 * idleInterval)
+		if got := r.gauge("spent"); got != 0 {
+			w.t.Errorf("counted %g after midnight, want 0", got)
+		}
+	})
 }

@@ -52,6 +52,7 @@ type laneStatus struct {
 	pushErr     error     // from the last failed push; cleared when a transaction is accepted or mined
 	unminedErr  error     // set while the RPC accepts transactions that are never mined
 	progress    string    // state of the last transaction; empty if it succeeded
+	task        task      // as of the last poll
 	waitReason  string    // why the last poll sent nothing, if the reason was not an error
 
 	// Signs of a faulty provider.

@@ -21,14 +21,10 @@ import (
 var ErrNonceUsed = errors.New("the RPC reports that the transaction's nonce has been used")
 
 func (s *Sender) handleRejection(err error, tx offer) error {
-	switch rival, hasRival := s.rivalOf(tx); {
+	switch {
 	case matches(err, nonceInMempool) && s.pending != nil && !tx.bid.replaces(s.pending.bid):
 		s.pending.othersPrice = tx.othersPrice
 		s.setPending(s.pending.offer) // tx was only sent in case the mempool had dropped the pending one
-		return nil
-	case matches(err, nonceInMempool) && hasRival: // continue from its bid, or the senders would quadruple each other's
-		s.setPending(rival)
-		s.pending.slot-- // it was sent earlier, so it gets only one more block
 		return nil
 	case isUnderbid(err):
 		s.lastBid = s.bidToExceed(tx)
