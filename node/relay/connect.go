@@ -20,12 +20,10 @@ type mismatchError string
 func (e mismatchError) Error() string { return string(e) }
 
 // connect checks the provider's chain, and reads the contract's settings.
-func (l *lane) connect(ctx context.Context) error {
-	id, err := l.provider.ChainID(ctx)
-	if err != nil {
+func (l *lane) connect(ctx context.Context) (err error) {
+	if l.chainID, err = l.provider.ChainID(ctx); err != nil {
 		return fmt.Errorf("get chain ID: %w", err)
 	}
-	l.chainID = id
 	l.chooseChain()
 	if err := l.checkChainID(); err != nil {
 		return err

@@ -120,11 +120,12 @@ func TestSpendingIsWhatLeftTheAccount(t *testing.T) {
 		receipts rpcHandler
 		pushes   int
 	}{
-		"data fee":                {4 * milli, withDataFee(4 * milli), 3},
-		"data fee over the limit": {20 * milli, withDataFee(20 * milli), 1},
-		"fee that receipts omit":  {4 * milli, passThrough, 3},
-		"false data fee":          {0, withDataFee(params.Ether), 5},
-		"no receipts":             {0, on(receiptMethod, reject("the method does not exist")), 5},
+		"data fee":                  {4 * milli, withDataFee(4 * milli), 3},
+		"data fee over the limit":   {20 * milli, withDataFee(20 * milli), 1},
+		"data fee and a tiny other": {11*milli + 1000, withDataFee(11 * milli), 1},
+		"fee that receipts omit":    {4 * milli, passThrough, 3},
+		"false data fee":            {0, withDataFee(params.Ether), 5},
+		"no receipts":               {0, on(receiptMethod, reject("the method does not exist")), 5},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -83,10 +83,9 @@ func (r *Relay) statuses() (all []status) {
 	defer r.mu.Unlock()
 	isSlow := func(l *lane) bool { return l.provider.Repeats.LastAt().After(l.own.polledAt) }
 	isPrompt := func(l *lane) bool { return !isSlow(l) && l.own.unreadFor(time.Now()) < evmrpc.RepeatAfter/2 }
-	someIsPrompt := slices.ContainsFunc(r.lanes, isPrompt)
 	for _, l := range r.lanes {
 		s := status{r.status, l.own}
-		if someIsPrompt && isSlow(l) {
+		if isSlow(l) && slices.ContainsFunc(r.lanes, isPrompt) {
 			s.slowErr = errSlow
 		}
 		all = append(all, s)

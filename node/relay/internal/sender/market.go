@@ -95,7 +95,7 @@ func (s *Sender) opinions(ctx context.Context) []market {
 	markets := make([]market, len(s.senders))
 	var calls sync.WaitGroup
 	for i, other := range s.senders {
-		if other == s {
+		if _, nonces := s.shared(); other == s || nonces[i] == noNonce { // it has never read the relay's chain
 			continue
 		}
 		calls.Go(func() {

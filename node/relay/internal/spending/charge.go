@@ -42,8 +42,10 @@ func (l *Ledger) cost(nonce uint64) *big.Int {
 	c := l.charges[nonce]
 	neighbors := new(big.Int).Add(l.charges[nonce-1].unexplainedDrop(), l.charges[nonce+1].unexplainedDrop())
 	switch drop := c.drop(); {
-	case drop == nil || c.unexplainedDrop().Cmp(neighbors.Mul(neighbors, big.NewInt(similarFactor))) > 0:
+	case drop == nil:
 		return cmp.Or(c.Assumed, c.Offered, new(big.Int))
+	case c.unexplainedDrop().Cmp(neighbors.Mul(neighbors, big.NewInt(similarFactor))) > 0:
+		return cmp.Or(c.Total, c.Offered)
 	case c.Gas != nil && c.Gas.Cmp(drop) > 0:
 		return c.Gas
 	default:
