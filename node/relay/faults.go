@@ -66,7 +66,8 @@ func (l *lane) checkState(v *view, settled sender.Settlement) {
 		return
 	}
 	l.stale.pause = min(max(2*l.stale.pause, time.Minute), time.Hour)
-	if !settled.IsProven && l.stale.pause == time.Minute { // without a receipt, one push may just have reverted
+	mayBeCleared := v.stored[slices.Index(l.Pairs, settled.Pushed[0].Pair)].Price == nil
+	if (mayBeCleared || !settled.IsProven) && l.stale.pause == time.Minute { // one push may have been revoked, or reverted
 		return
 	}
 	l.stale.until = time.Now().Add(l.stale.pause)

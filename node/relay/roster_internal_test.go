@@ -164,3 +164,16 @@ func TestNewRosterDropsForgedPrice(t *testing.T) {
 		w.expect("an older, honest price", "3000.00", 1)
 	})
 }
+
+// The relay sees no price both before its push and after the revocation, which doesn't make the provider's state old.
+func TestFirstPriceIsPushedAgainIfItIsRevokedBetweenTwoPolls(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		r := w.start()
+		r.give(w.row("3000"))
+		w.wait(busyInterval + time.Second/2)
+		w.govern("revoke", "3abcd", uint32(testMaxAge))
+		w.wait(settle)
+		w.expect("after the revocation", "3000.00", 2)
+	})
+}
