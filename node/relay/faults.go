@@ -50,7 +50,7 @@ func (l *lane) checkHead(head evmrpc.Block) error {
 type staleness struct {
 	pause    time.Duration
 	until    time.Time
-	refusals int // of prices that the contract has had, although the view lacks them
+	refusals int // how often the contract has rejected a due price as NothingNew
 }
 
 // checkState compares the view with the pushes that have just been mined.

@@ -36,7 +36,7 @@ type task struct {
 	tries     int  // polls that sent a transaction, or failed to
 }
 
-// demotedAt returns when the lane was overtaken, or zero if that no longer counts.
+// demotedAt returns when the lane was overtaken, or zero if it isn't demoted now.
 func (s *status) demotedAt() time.Time {
 	if time.Since(s.overtaken) < demotionTime {
 		return s.overtaken

@@ -13,7 +13,7 @@ import (
 // For example, nonce 7 was mined last, and the provider reports 33. The sender uses 8. If the provider rejects that,
 // another program has used the account, and the sender continues with 33.
 
-// noNonce stands for an unknown nonce. It is never the lowest.
+// noNonce marks an unknown nonce. It is the maximum, so that chooseNonce never picks it.
 const noNonce = math.MaxUint64
 
 // chooseNonce makes the lowest plausible nonce the next one, and reports whether that is a change.
