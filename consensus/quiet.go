@@ -80,6 +80,10 @@ func (e *Engine) isDue(round Round, pair price.Pair, current price.Price) bool {
 	if round.Start().Sub(last.Round.Start()) >= e.policy.maxQuiet() {
 		return true
 	}
+	// Rule 4.6: a pair is due after a roster change. A contract that has revoked a key rejects the earlier certificate.
+	if !e.policy.In(round).Equal(e.policy.In(last.Round)) {
+		return true
+	}
 	// Rule 4.6: a pair is due if its price has moved by more than its threshold since then.
 	return !current.Within(last.Price, threshold)
 }

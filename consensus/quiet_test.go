@@ -218,3 +218,25 @@ func TestPairThresholdOverridesNetworkThreshold(t *testing.T) {
 		}
 	}
 }
+
+// A contract that has revoked a key rejects the certificates that needed its signature, so consumers would otherwise
+// have no price until the heartbeat.
+func TestQuietPairIsDueOnceAfterARosterChange(t *testing.T) {
+	t.Parallel()
+	for before, want := range map[time.Duration]int{10 * time.Minute: 1, time.Minute: 0} {
+		g := newGroup(t, 5, 3)
+		g.policy.DeviationThreshold, g.policy.Heartbeat = 5_000, time.Hour
+		g.policy.Dated = g.datedRoster(map[int]string{4: "until=" + date(-5*time.Minute)})
+		g.keys = g.keys[:4]
+		e := g.engine(0)
+		g.certify(e, before, "BTC-USD 90000\nETH-USD 3000\n")
+		_, err := e.Observe(start(), start(), first(), quotes(t, "ETH-USD 3000\n"))
+		g.must(err)
+		for i := range 3 {
+			g.must(e.ReceiveObservation(start(), g.Encode(g.observation(i+1, "ETH-USD 3000\n"))))
+		}
+		if got := len(step(t, e, start().Add(5*time.Second)).Reports); got != want {
+			t.Errorf("a certificate from %s ago: got %d reports, want %d", before, got, want)
+		}
+	}
+}
