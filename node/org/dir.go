@@ -1,13 +1,14 @@
 package org
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -36,11 +37,12 @@ func envFile(node string) string { return node + ".env" }
 
 // orgDir is an immutable snapshot of an organization's directory.
 type orgDir struct {
-	files    map[string]string // contents by file name
-	network  string
-	interval time.Duration
-	quorum   int // GP_MINIMUMSIGNERCOUNT; 0 if it is unset
-	roster   RosterText
+	files     map[string]string // contents by file name
+	network   string
+	interval  time.Duration
+	heartbeat time.Duration // 0 if the nodes sign a price every round
+	quorum    int           // GP_MINIMUMSIGNERCOUNT; 0 if it is unset
+	roster    RosterText
 }
 
 // readFullDir reads all the files that a change needs.
@@ -58,14 +60,14 @@ func readDir(dir string, now time.Time, others ...string) (*orgDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &orgDir{files: files}
-	cfg, err := d.parseSettings("GP_FETCHPRICEINTERVAL", "GP_MINIMUMSIGNERCOUNT")
+	cfg, err := parseSettings(files[networkFile])
 	if err != nil {
 		return nil, err
 	}
-	d.network = cmp.Or(d.setting(networkFile, "GP_NETWORK"), cfg.Network)
-	d.interval = cfg.FetchPriceInterval
-	d.quorum = cfg.StatedQuorum()
+	d := &orgDir{files: files, network: cfg.Network, interval: cfg.FetchPriceInterval, quorum: cfg.StatedQuorum()}
+	if cfg.DeviationThreshold > 0 {
+		d.heartbeat = cfg.Heartbeat
+	}
 	if d.roster, err = ParseRoster(files[rosterFile], d.quorum); err != nil {
 		return nil, err
 	}
@@ -137,10 +139,16 @@ func (d *orgDir) checkMountedRoster(dir string) error {
 // setting returns a variable from an env file, or "" if the file or variable is missing.
 func (d *orgDir) setting(file, name string) string { return envfile.Parse(d.files[file])[name] }
 
-// parseSettings parses some variables of network.env as a node does. The others keep their defaults, so that a mistake
-// in one of them doesn't block an urgent change.
-func (d *orgDir) parseSettings(names ...string) (config.Config, error) {
-	cfg, err := config.Parse(pick(d.files[networkFile], names))
+// parseSettings parses network.env as a node does. It skips what only a node's machine can resolve: secret files,
+// references to other variables, and the names of a feeds file's sources.
+func parseSettings(text string) (config.Config, error) {
+	settings := envfile.Parse(text)
+	maps.DeleteFunc(settings, func(name, value string) bool {
+		isShared := slices.Contains(config.Tagged("public"), name)
+		return strings.HasSuffix(name, config.FileSuffix) || !isShared && strings.Contains(value, "$")
+	})
+	settings["GP_FEEDS"], settings["GP_SIGNERS"] = "feeds.yaml", rosterFile // neither is read here
+	cfg, err := config.Parse(settings)
 	if err != nil {
 		return cfg, fmt.Errorf("%s: %w", networkFile, err)
 	}
@@ -191,29 +199,24 @@ func ReadNetwork(dir string, now time.Time) (Network, error) {
 		return Network{}, fmt.Errorf("read organization: %s: GP_MINIMUMSIGNERCOUNT=%d: %w: remove the setting, or run "+
 			"'gossip-price org change --quorum %[2]d'", networkFile, d.quorum, err)
 	}
-	heartbeat, err := d.heartbeat()
-	if err := cmp.Or(d.roster.CheckGenerated(), err); err != nil {
+	if err := d.roster.CheckGenerated(); err != nil {
 		return Network{}, fmt.Errorf("read organization: %w", err)
 	}
-	return Network{Name: d.network, Roster: d.roster.Roster, Round: d.interval, Heartbeat: heartbeat}, nil
+	return Network{Name: d.network, Roster: d.roster.Roster, Round: d.interval, Heartbeat: d.heartbeat}, nil
 }
 
 // ReadSettings returns what relays, mirrors and verifiers need from either kind of directory that 'org new'
-// creates: the shared settings, the quorum, and the path of the roster as GP_SIGNERS.
-func ReadSettings(dir string) (map[string]string, error) {
+// creates: the shared settings, the quorum, and the path of the roster as GP_SIGNERS. It also returns any other
+// settings that are named.
+func ReadSettings(dir string, others ...string) (map[string]string, error) {
 	files, err := readFiles(dir, nil)
+	if err == nil {
+		_, err = parseSettings(files[networkFile])
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read organization: %w", err)
 	}
-	settings := pick(files[networkFile], append(config.Tagged("public"), "GP_MINIMUMSIGNERCOUNT"))
+	settings := pick(files[networkFile], slices.Concat(config.Tagged("public"), others, []string{"GP_MINIMUMSIGNERCOUNT"}))
 	settings["GP_SIGNERS"] = filepath.Join(dir, rosterFile)
 	return settings, nil
-}
-
-func (d *orgDir) heartbeat() (time.Duration, error) {
-	if d.setting(networkFile, "GP_DEVIATIONTHRESHOLD") == "" {
-		return 0, nil
-	}
-	cfg, err := d.parseSettings("GP_HEARTBEAT")
-	return cfg.Heartbeat, err
 }
