@@ -1,13 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -26,8 +26,8 @@ func newOrgWithPairs(t *testing.T, pairs string) string {
 	return dir
 }
 
-// linkedFeeds describes each feed that `contract check --json` lists, by asking the feed itself.
-func (c *testChain) linkedFeeds(dir, address string) string {
+// feeds describes each feed that `contract check --json` lists, by asking the feed itself.
+func (c *testChain) feeds(dir, address string) string {
 	c.t.Helper()
 	var result struct{ Pairs []struct{ Feed string } }
 	_, stdout, _ := gp(c.t, "", c.checkArgs(dir, address, "--json")...)
@@ -51,25 +51,21 @@ func TestContractCheckAddsTheMissingFeeds(t *testing.T) {
 	feedsFor := func(list string, flags ...string) []string {
 		return chain.checkArgs(dir, address, append(flags, "--feeds-for", list)...)
 	}
-	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address)...) // feeds are optional
+	expect(t, 0, "no feed yet for BTC-ETH, BTC-USD…\nThe contract matches the roster", "", "", chain.checkArgs(dir, address)...) // read needs none
 	expect(t, exitUsage, "", "BTC-ETH:18", "", feedsFor("all")...)
 	for _, step := range []struct{ list, want string }{
 		{"btc/usd", "BTC-USD:8"},
 		{"SHIB-USD:18, ALL, BTC-ETH:0", "BTC-ETH:0 BTC-USD:8 ETH-USD:8 SHIB-USD:18"},
 	} {
-		chain.send(address, expect(t, exitFailure, "0x", "has no linked feed", "", feedsFor(step.list, "--data")...))
+		chain.send(address, expect(t, exitFailure, "0x", "has no feed", "", feedsFor(step.list, "--data")...))
 		expect(t, 0, "feed 0x…  BTC-USD", "", "", feedsFor(step.list)...)
-		if got := chain.linkedFeeds(dir, address); got != step.want {
+		if got := chain.feeds(dir, address); got != step.want {
 			t.Errorf("--feeds-for %s: feeds = %s, want %s", step.list, got, step.want)
 		}
 	}
 	expect(t, 0, "matches the roster", "", "", feedsFor("all")...)
 
-	// Consumers may be using the existing feed, so a script must not replace it.
-	expect(t, exitFailure, "addFeed(\"ETH-USD\", 18)\n…\n…unlinks", "", "", feedsFor("ETH-USD:18")...)
-	if _, data, _ := gp(t, "", feedsFor("ETH-USD:18", "--data")...); data != "" {
-		t.Errorf("--data printed %q for a feed with other decimals, want nothing", data)
-	}
+	expect(t, exitFailure, `8 decimals instead of 18…contract feed…"calls":[]`, "", "", feedsFor("ETH-USD:18", "--json")...)
 }
 
 func TestContractCheckAddsFeedsWhileARosterCallMustWait(t *testing.T) {
@@ -82,19 +78,59 @@ func TestContractCheckAddsFeedsWhileARosterCallMustWait(t *testing.T) {
 	args := chain.checkArgs(dir, address, "--feeds-for", "all")
 	expect(t, exitFailure, "2. Send at once:\n…addFeed(…\n…\n3. Send after", "", "", args...)
 	chain.send(address, expect(t, exitFailure, "0x", "", "", append(args, "--data")...))
-	if got := chain.linkedFeeds(dir, address); got != "ETH-USD:8" {
+	if got := chain.feeds(dir, address); got != "ETH-USD:8" {
 		t.Errorf("feeds = %q, want ETH-USD:8", got)
 	}
 }
 
-func TestContractCheckOffersNoLinkedFeedToAReleasedContract(t *testing.T) {
+// nodeWithPrices returns the URL of a node that has signed these pairs and prices.
+func nodeWithPrices(t *testing.T, prices map[string]string) string {
+	t.Helper()
+	var pairs []map[string]string
+	for pair, price := range prices {
+		pairs = append(pairs, map[string]string{"pair": pair, "price": price})
+	}
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(map[string]any{"pairs": pairs})
+	}))
+	t.Cleanup(node.Close)
+	return node.URL
+}
+
+// With 8 decimals, $0.000000019 would read 47% low.
+func TestCommandsAskForDecimalsUnlessEightAreEnough(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
-	dir := newOrgDir(t)
-	address := chain.deployRelease("0609fee", dir)
-	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address)...)
-	args := chain.checkArgs(dir, address, "--feeds-for", "all", "--json")
-	expect(t, exitFailure, `can't link feeds…contract feed…"calls":[]`, "", "", args...)
+	dir := newOrgWithPairs(t, "TINY-USD,SHIB-USD,MILLI-USD,NEW-USD,ETH-USD")
+	node := nodeWithPrices(t, map[string]string{"TINY-USD": "0.000000019", "SHIB-USD": "0.000009", "MILLI-USD": "0.001"})
+	empty := chain.deploy(dir)
+	full := chain.addFeeds(chain.deploy(dir), "TINY-USD", "SHIB-USD", "MILLI-USD", "NEW-USD", "ETH-USD")
+	for _, c := range []struct{ pair, decimals, problem string }{
+		{"TINY-USD", "", "too few for TINY-USD at 0.000000019"},
+		{"TINY-USD", "8", "too few for TINY-USD at 0.000000019"},
+		{"TINY-USD", "18", ""},
+		{"SHIB-USD", "", "too few"},
+		{"SHIB-USD", "8", ""},
+		{"MILLI-USD", "", ""},
+		{"NEW-USD", "", "has no price"},
+		{"NEW-USD", "8", ""},
+		{"ETH-USD", "", ""},
+	} {
+		list, view := c.pair, []string{"contract", "feed", full, "--pair", c.pair, "--rpc", chain.url, "--url", node}
+		if c.decimals != "" {
+			list, view = c.pair+":"+c.decimals, append(view, "--decimals", c.decimals)
+		}
+		check := chain.checkArgs(dir, empty, "--feeds-for", list, "--url", node)
+		if c.problem != "" {
+			expect(t, exitUsage, "", c.problem+"…"+c.pair+":18", "", check...)
+			expect(t, exitUsage, "", c.problem+"…--decimals 18", "", view...)
+			continue
+		}
+		want := cmp.Or(c.decimals, "8")
+		expect(t, exitFailure, fmt.Sprintf("addFeed(%q, %s)", c.pair, want), "", "", check...)
+		chain.create(expect(t, 0, "0x", "with "+want+" decimals", "", view...))
+	}
 }
 
 // A roster change or a revocation can be urgent, so a strict or slow provider must not hold it up for the pairs' sake.
@@ -104,28 +140,21 @@ func TestRosterCommandsDoNotDependOnReadingPairs(t *testing.T) {
 	chain := newTestChain(t)
 	chain.failing = selector("status(string[])")
 	dir := newOrgDir(t)
-	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, chain.deployRelease("0609fee", dir))...)
-	if slices.Contains(chain.calls, selector("newest(string[])")) {
-		t.Error("contract check read the prices of a contract that has no feeds or pauses")
-	}
 	address := chain.deploy(dir)
 	expect(t, 0, "feeds and pauses were not checked…over the limit", "", "", chain.checkArgs(dir, address)...)
 	expect(t, exitFailure, "", "over the limit", "", chain.checkArgs(dir, address, "--feeds-for", "all", "--data")...)
 	expect(t, 0, "0x", "was not checked…over the limit", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
 }
 
-func TestContractFeedDeploysOnlyForASignedPair(t *testing.T) {
+func TestContractFeedDeploysOnlyForAPairWithAFeed(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
-	address := chain.deploy(newOrgDir(t))
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"pairs":[{"pair":"BTC-ETH"}]}`)
-	}))
+	address := chain.addFeeds(chain.deploy(newOrgDir(t)), "BTC-ETH")
+	node := nodeWithPrices(t, map[string]string{"BTC-ETH": "30"})
 	args := func(pair string, more ...string) []string {
-		return append([]string{"contract", "feed", address, "--pair", pair, "--rpc", chain.url, "--url", node.URL}, more...)
+		return append([]string{"contract", "feed", address, "--pair", pair, "--url", node}, more...)
 	}
-	expect(t, exitUsage, "", "--decimals is required", "", args("BTC-ETH")...)
+	expect(t, exitUsage, "", "pass --decimals", "", args("BTC-ETH")...)
 	feed := chain.create(expect(t, 0, "0x", "BTC-ETH", "", args("btc/eth", "--decimals", "18")...))
 	results := map[string]string{"description": "BTC-ETH", "decimals": "18", "gossipPrice": address}
 	for function, want := range results {
@@ -133,7 +162,6 @@ func TestContractFeedDeploysOnlyForASignedPair(t *testing.T) {
 			t.Errorf("%s() = %v (error: %v), want %s", function, got, err, want)
 		}
 	}
-	expect(t, exitUsage, "", "doesn't sign ETH-UDS", "", args("ETH-UDS")...)
-	node.Close()
-	expect(t, exitUsage, "", "set GP_PAIRS", "", args("BTC-ETH")...)
+	expect(t, exitUsage, "", "check its spelling", "", args("ETH-UDS", "--decimals", "8")...)
+	expect(t, exitFailure, "", "ETH-USD has no feed", "", args("ETH-USD", "--rpc", chain.url)...)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/gossip-price/gossip-price/global"
 )
 
 func (c *testChain) pauseArgs(command, address, pair string, more ...string) []string {
@@ -20,13 +23,13 @@ func TestContractPauseHidesAPairUntilItIsResumed(t *testing.T) {
 	chain := newTestChain(t)
 	rows, members := rowsWithQuorums(t, 3)
 	source := writeRosterText(t, members+"quorum=3\n")
-	address := chain.deploy(source, "--network", "acme", "--interval", "1m")
+	address := chain.addFeeds(chain.deploy(source, "--network", "acme", "--interval", "1m"), "ETH-USD")
 	chain.setTime(first().Add(10 * time.Second))
 	chain.send(address, expect(t, 0, "0x", "", jsonOf(t, rows), "calldata", "-"))
 	chain.setTime(first().Add(20 * time.Second))
 	_, err := chain.query("GossipPrice", address, "setGuardian", common.HexToAddress(repeatedAddress(2)))
 	chain.check(err)
-	pause, resume := chain.pauseArgs("pause", address, "ETH-USD"), chain.pauseArgs("resume", address, "ETH-USD")
+	pause, resume := chain.pauseArgs("pause", address, "ETH-USD"), chain.pauseArgs("resume", address, "ETH-USD", "--nothing-wrong")
 	expect(t, exitFailure, "", "ETH-USD is not paused", "", resume...)
 
 	chain.send(address, expect(t, 0, "0x", "guardian, "+repeatedAddress(2)+", or the owner, "+chainOwner, "", pause...))
@@ -35,11 +38,20 @@ func TestContractPauseHidesAPairUntilItIsResumed(t *testing.T) {
 	}
 	expect(t, 0, "0x", "already paused", "", pause...)
 	check := chain.checkArgs(source, address, "--network", "acme", "--interval", "1m")
-	expect(t, 0, "guardian "+repeatedAddress(2)+"\nWARNING: ETH-USD is paused", "", "", check...)
-	expect(t, 0, `"pairs":[{"pair":"ETH-USD","paused":true}]`, "", "", append(check, "--json")...)
+	stored := "ETH-USD  " + rows[0].Price.String() + ", …s old"
+	expect(t, 0, "guardian "+repeatedAddress(2)+"\n…"+stored+"…\nWARNING: ETH-USD is paused", "", "", check...)
+	expect(t, 0, `"paused":true,"price":"`+rows[0].Price.String()+`"…"age_seconds":`, "", "", append(check, "--json")...)
 
-	newest := "newest ETH-USD price is " + rows[0].Price.String()
-	chain.send(address, expect(t, 0, "0x", "from the owner, "+chainOwner+".\n…"+newest, "", resume...))
+	round, before := global.RFC3339(first()), global.RFC3339(first().Add(-time.Second))
+	wrong := func(from, until string) []string {
+		return chain.pauseArgs("resume", address, "ETH-USD", "--wrong-from", from, "--wrong-until", until)
+	}
+	expect(t, 0, "0x", "ETH-USD  no price", "", wrong(round, round)...)
+	expect(t, 0, "0x", stored, "", wrong(before, before)...)
+	expect(t, exitFailure, "", "after the chain's latest block", "", wrong(round, global.RFC3339(first().Add(time.Minute)))...)
+	chain.send(address, expect(t, 0, "0x", "from the owner, "+chainOwner+".\n…\n  "+stored, "", resume...))
+	_, err = chain.query("GossipPrice", address, "latest", "ETH-USD")
+	chain.check(err)
 	if stdout := expect(t, 0, "matches the roster", "", "", check...); strings.Contains(stdout, "paused") {
 		t.Errorf("after the resume, contract check printed:\n%s", stdout)
 	}
@@ -54,16 +66,15 @@ func TestContractPauseAcceptsOnlyAKnownPair(t *testing.T) {
 	expect(t, exitUsage, "", "doesn't sign BTC-USD", "", chain.pauseArgs("pause", address, "BTC-USD")...)
 	expect(t, exitUsage, "", "doesn't sign ETH-USD", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
 	chain.send(address, expect(t, 0, "0x", "", "", chain.pauseArgs("pause", address, "BTC-USD", dir)...))
-	expect(t, 0, `"function":"resume","pair":"BTC-USD"`, "", "", chain.pauseArgs("resume", address, "BTC-USD", "--json")...)
+	expect(t, 0, `"function":"resume","pair":"BTC-USD"`, "", "", chain.pauseArgs("resume", address, "BTC-USD", "--nothing-wrong", "--json")...)
 }
 
 func TestContractPauseRejectsTheWrongContractButNotAnUnreachableOne(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
 	dir := newOrgDir(t)
-	address := chain.deploy(dir)
+	address := chain.addFeeds(chain.deploy(dir), "ETH-USD")
 	for wrong, want := range map[string]string{
-		chain.deployRelease("0609fee", dir):     "can't pause…contract revoke",
 		chain.deploy(dir, "--network", "other"): `belongs to network "other"`,
 		repeatedAddress(9):                      "no contract",
 		chain.create(expect(t, 0, "0x", "", "", feedArgs(address, chain.url)...)): "is not a GossipPrice",
@@ -85,4 +96,69 @@ func TestContractPauseWorksWithABrokenRoster(t *testing.T) {
 	address := chain.deploy(dir)
 	chain.check(os.WriteFile(filepath.Join(dir, "roster.txt"), []byte("0x12 # a typo\n"), 0o600))
 	expect(t, 0, "0x", "from the owner", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
+}
+
+const derivedFeeds = `
+sources:
+  staking: {url: "https://staking.example/rate?key=${KEY}", price: $.rate, pair: LST-ETH}
+pairs:
+  ETH-USD: {sources: [coinbase, kraken, "binance:USDT"]}
+  BTC-USD: {}
+  USDT-USD: {}
+  LST-USD: {sources: ["staking:ETH"]}
+  AVG-USD: {average: LST-USD, window: 1h}
+`
+
+func newOrgWithDerivedPairs(t *testing.T) string {
+	t.Helper()
+	dir := newOrgWithPairs(t, "AVG-USD,BTC-USD,ETH-USD,LST-USD,USDT-USD\nGP_SHAREDFEEDS=true")
+	if err := os.WriteFile(filepath.Join(dir, "feeds.yaml"), []byte(derivedFeeds), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func TestContractPauseIncludesDerivedPairs(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgWithDerivedPairs(t)
+	address := chain.deploy(dir)
+	for flags, want := range map[string]string{
+		"ETH-USD":                        `pauseMany(["ETH-USD", "LST-USD", "AVG-USD"])`,
+		"LST-USD,btc/usd":                `pauseMany(["LST-USD", "BTC-USD", "AVG-USD"])`,
+		"ETH-USD --only":                 `pause("ETH-USD")`,
+		"ETH-USD,BTC-USD,ETH-USD --only": `pauseMany(["ETH-USD", "BTC-USD"])`,
+		"AVG-USD":                        `pause("AVG-USD")`,
+		"USDT-USD":                       `pause("USDT-USD")`,
+		"ALL":                            `pauseMany(["AVG-USD", "BTC-USD", "ETH-USD", "LST-USD", "USDT-USD"])`,
+	} {
+		words := strings.Fields(flags)
+		expect(t, 0, "0x", want, "", chain.pauseArgs("pause", address, words[0], append(words[1:], dir)...)...)
+	}
+	expect(t, 0, "0x", "doesn't pause ETH-USD", "", chain.pauseArgs("pause", address, "USDT-USD", dir)...)
+	chain.check(os.Remove(filepath.Join(dir, "feeds.yaml")))
+	expect(t, exitUsage, "", "feeds.yaml…\n…--only", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
+	expect(t, 0, "0x", "", "", chain.pauseArgs("pause", address, "all", dir)...)
+}
+
+// An average stays wrong until the wrong prices have left its window.
+func TestContractResumeKeepsAnAveragePausedForItsWindow(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgWithDerivedPairs(t)
+	address := chain.addFeeds(chain.deploy(dir), "ETH-USD", "LST-USD", "AVG-USD")
+	chain.send(address, expect(t, 0, "0x", "", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...))
+	wrong := time.Now().Add(-2 * time.Hour).Truncate(time.Hour)
+	resume := func(pairs string, until time.Time) []string { // the first time is within a round
+		return chain.pauseArgs("resume", address, pairs, dir,
+			"--wrong-from", global.RFC3339(wrong.Add(-time.Minute)), "--wrong-until", global.RFC3339(until))
+	}
+	end := "until " + global.RFC3339(wrong.Add(time.Hour))
+	expect(t, exitFailure, "", end, "", resume("all", wrong)...)
+	call := fmt.Sprintf(`resume(["ETH-USD", "LST-USD"], %d, %d, 3)`, wrong.Unix()-600, wrong.Unix())
+	chain.send(address, expect(t, 0, "0x", call+"…\n…\n…\n…\n…doesn't resume AVG-USD", "", resume("ETH-USD,LST-USD", wrong)...))
+	expect(t, exitFailure, "", end, "", resume("AVG-USD", wrong)...)
+	expect(t, exitFailure, "", end, "", chain.pauseArgs("resume", address, "AVG-USD", dir, "--nothing-wrong")...)
+	chain.send(address, expect(t, 0, "0x", "", "", resume("all", wrong.Add(time.Hour))...))
+	expect(t, exitFailure, "", "no pair is paused", "", resume("all", wrong)...)
 }

@@ -8,7 +8,8 @@ const solc = require("solc");
 const settings = {
   evmVersion: "paris",
   viaIR: true,
-  optimizer: { enabled: true, runs: 2000 },
+  optimizer: { enabled: true, runs: 1400 },
+  metadata: { bytecodeHash: "none" },
   outputSelection: { "*": { "*": ["abi", "evm.bytecode.object"] } },
 };
 

@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/state"
+	"github.com/ethereum/go-ethereum/core/tracing"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/crypto"
@@ -38,7 +39,8 @@ type chain struct {
 	dir    string         // holds the compiled contracts; empty means the committed ones
 
 	fork     *params.ChainConfig
-	gasLimit uint64 // of each transaction
+	gasLimit uint64         // of each transaction
+	tracer   *tracing.Hooks // may be nil
 }
 
 func newChain(t testing.TB) *chain {
@@ -58,11 +60,16 @@ func newChain(t testing.TB) *chain {
 		gasLimit: params.MaxTxGas,
 	}
 	if c.dir != "" { // mutants are compiled without the optimizer, so they need Amsterdam's higher code size limit
-		amsterdam := *c.fork
-		amsterdam.AmsterdamTime = new(uint64)
-		c.fork = &amsterdam
+		c.useAmsterdam()
 	}
 	return c
+}
+
+// useAmsterdam switches to the rules under which new state costs far more, and doesn't count toward params.MaxTxGas.
+func (c *chain) useAmsterdam() {
+	amsterdam := *params.MergedTestChainConfig
+	amsterdam.AmsterdamTime = new(uint64)
+	c.fork, c.gasLimit = &amsterdam, 100_000_000
 }
 
 // wait starts a new block, d later.
@@ -84,6 +91,8 @@ func (c *chain) transact(to *common.Address, data []byte) receipt {
 		Time:        uint64(c.now.Unix()),
 		GasLimit:    c.gasLimit,
 		BaseFee:     new(big.Int),
+
+		CostPerStateByte: params.CostPerStateByte,
 	}
 	merged := c.fork.TerminalTotalDifficulty != nil
 	if merged {
@@ -96,7 +105,7 @@ func (c *chain) transact(to *common.Address, data []byte) receipt {
 	}
 	id := crypto.Keccak256Hash(fmt.Append(nil, c.sender, message.Nonce))
 	c.state.SetTxContext(id, 0, 0)
-	evm := vm.NewEVM(block, c.state, c.fork, vm.Config{})
+	evm := vm.NewEVM(block, c.state, c.fork, vm.Config{Tracer: c.tracer})
 	result, err := core.ApplyMessage(evm, message, core.NewGasPool(c.gasLimit))
 	if err != nil {
 		c.t.Fatal(err)

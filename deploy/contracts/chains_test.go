@@ -11,8 +11,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// smallBlock is the block gas limit in Besu's tutorial for a private chain.
-const smallBlock = 4_700_000
+// smallBlock is the block gas limit that docs/guides/solidity.md requires of a chain.
+const smallBlock = 5_300_000
 
 // forks returns Ethereum's chain configurations, keyed by their latest fork.
 func forks() map[string]params.ChainConfig {
@@ -35,6 +35,16 @@ func forks() map[string]params.ChainConfig {
 	}
 }
 
+// Besu's tutorial for a private chain has blocks of 4.7 million gas.
+func TestDefaultNetworksContractFitsBesusTutorialChain(t *testing.T) {
+	t.Parallel()
+	chain := newChain(t)
+	chain.gasLimit = 4_700_000
+	if gas := chain.withoutFeeds(forge.Keys(t, 4), 3).last.MaxUsedGas; gas > chain.gasLimit {
+		t.Errorf("the deployment takes %d gas, want at most %d", gas, chain.gasLimit)
+	}
+}
+
 // The largest roster makes every transaction as expensive as it can be. Each change of the signers also runs the
 // creation code of a new data contract.
 func TestEveryForkSinceBerlinRunsContractsInSmallBlocks(t *testing.T) {
@@ -46,20 +56,22 @@ func TestEveryForkSinceBerlinRunsContractsInSmallBlocks(t *testing.T) {
 			t.Parallel()
 			chain := newChain(t)
 			chain.fork, chain.gasLimit = &fork, smallBlock
-			c := chain.gossipPrice(keys, quorum)
-			feed, linked := c.priceFeed("ETH-USD", 8), c.linkedFeed("ETH-USD", 8)
+			c := chain.withoutFeeds(keys, quorum)
+			feeds := []*contract{c.addFeed("ETH-USD", 8), c.priceFeed("ETH-USD", 8)}
 			round := c.now
 			signed := eth(t, 3000, round, keys[:quorum]...)
 			c.wait(blockTime)
 			c.expect(latest(3000, round), "read", "ETH-USD", signed)
 			c.expect(done, "update", signed)
 			c.wait(blockTime)
-			feed.expect(roundData(3000_0000_0000, round, round), "latestRoundData")
-			linked.expect(roundData(3000_0000_0000, round, round), "latestRoundData")
+			for _, feed := range feeds {
+				feed.expectPrice(firstID, 3000_0000_0000, round)
+			}
 			c.schedule(keys, quorum, c.now.Add(time.Hour))
 			c.expect(done, "revoke", addressesOf(keys), uint8(quorum), maxAgeArgument)
-			feed.expect("NoPrice", "latestRoundData")
-			linked.expect("NoPrice", "latestRoundData")
+			for _, feed := range feeds {
+				feed.expectNoPrice()
+			}
 		})
 	}
 }
@@ -92,15 +104,15 @@ func TestBytecodeHasOnlyBerlinOpcodes(t *testing.T) {
 	oracleCode := oracle.state.GetCode(oracle.address)
 	_, embeddedSize := instructions(oracleCode)
 	// Each contract is a sequence of programs: a constructor is followed by the code that it deploys, and
-	// GossipPrice's code by the constructor of LinkedFeed.
+	// GossipPrice's code by the constructor of Feed.
 	for name, program := range map[string]struct {
 		code   []byte
 		isLast bool
 	}{
 		"GossipPrice's constructor": {oracle.Bytecode, false},
 		"GossipPrice":               {oracleCode, false},
-		"LinkedFeed's constructor":  {oracleCode[len(oracleCode)-embeddedSize+1:], false},
-		"LinkedFeed":                {oracle.state.GetCode(oracle.linkedFeed("ETH-USD", 8).address), true},
+		"Feed's constructor":        {oracleCode[len(oracleCode)-embeddedSize+1:], false},
+		"Feed":                      {oracle.state.GetCode(oracle.feed("ETH-USD").address), true},
 		"PriceFeed's constructor":   {feed.Bytecode, false},
 		"PriceFeed":                 {oracle.state.GetCode(feed.address), true},
 	} {

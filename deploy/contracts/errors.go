@@ -2,6 +2,7 @@ package contracts
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -15,6 +16,17 @@ type Refusal string //nolint:errname // it reads as a value: errors.Is(err, Refu
 
 // Error implements error.
 func (r Refusal) Error() string { return "rejected by the contract: " + string(r) }
+
+// withRemedy explains the refusals that come from the wrong contract, rather than from the wrong arguments.
+func (r Refusal) withRemedy() error {
+	if r == "HandedOver" {
+		return fmt.Errorf("%w; its feeds now belong to the contract that its successor() returns, so use that one", r)
+	}
+	if _, isKnown := gossipPriceABI().Errors[string(r)]; !isKnown {
+		return fmt.Errorf("%w; if the contract is from an earlier release, see CHANGELOG.md", r)
+	}
+	return r
+}
 
 // PlainError is evmrpc.PlainError, which makes an RPC error safe to display. If the call reverted, the result also
 // wraps a Refusal, regardless of how the RPC server reports reverts.

@@ -3,10 +3,13 @@ package contracts_test
 import (
 	"bytes"
 	"fmt"
+	"math/big"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/core/tracing"
 	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -15,16 +18,12 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
+// These budgets apply to 3 of 4 signers under the Osaka rules.
 const (
-	// maxSinglePriceGas is the gas budget for one price with 3 of 4 signers. In a batch of ten, each price gets a
-	// third of it.
-	maxSinglePriceGas = 69_000
-	// maxLinkedPriceGas is that budget if the pair has a linked feed. It is what Chronicle's update costs.
-	maxLinkedPriceGas = 70_600
-	// maxLinkedReadGas is the budget for reading a linked feed, outside the block of an update.
-	maxLinkedReadGas = 6_000
-	// transactionGas is the base cost of a transaction.
-	transactionGas = 21_000
+	maxSinglePriceGas = 66_000
+	maxBatchPriceGas  = 24_000 // per price, in a batch of ten or more
+	maxReadGas        = 5_700
+	maxHiddenReadGas  = 8_000 // in the block of an update
 )
 
 // bench is a contract whose gas is measured, with the pairs of its network.
@@ -35,12 +34,24 @@ type bench struct {
 	pairs   []price.Pair
 }
 
-func newBench(t *testing.T, members, quorum, pairs int) *bench {
+func newBench(t *testing.T, isAmsterdam bool, members, quorum, pairs int) *bench {
 	t.Helper()
+	chain := newChain(t)
+	if isAmsterdam {
+		chain.useAmsterdam()
+	}
 	b := &bench{members: forge.Keys(t, members), quorum: quorum}
-	b.contract = newChain(t).gossipPrice(b.members, quorum)
+	b.contract = chain.withoutFeeds(b.members, quorum)
 	for i := range pairs {
 		b.pairs = append(b.pairs, price.Pair(fmt.Sprintf("A%02d-USD", i)))
+	}
+	return b
+}
+
+// withFeeds adds a feed for every pair.
+func (b *bench) withFeeds(decimals uint8) *bench {
+	for _, pair := range b.pairs {
+		b.addFeed(string(pair), decimals)
 	}
 	return b
 }
@@ -68,22 +79,12 @@ func (b *bench) first(count int) int {
 	return int(b.last.UsedGas) / count
 }
 
-// steadyState returns the highest gas per price over the four updates after the first, which is two passes through
-// the ring buffer.
+// steadyState returns the highest gas per price of five updates.
 func (b *bench) steadyState(count int) (gas int) {
-	b.first(count)
-	for range 4 {
+	for range 5 {
 		gas = max(gas, b.first(count))
 	}
 	return gas
-}
-
-// withFeeds is steadyState with a linked feed for every pair.
-func (b *bench) withFeeds(count int) int {
-	for _, pair := range b.pairs {
-		b.linkedFeed(string(pair), 8)
-	}
-	return b.steadyState(count)
 }
 
 // whileScheduled is steadyState with a roster change pending.
@@ -123,25 +124,28 @@ func (b *bench) settle(count int) int {
 
 // inTransaction returns what a call adds to a consumer's transaction that carries its arguments.
 func (b *bench) inTransaction(c *contract, method string, args ...any) int {
-	if _, err := c.call(method, args...); err != nil {
-		b.t.Fatal(err)
-	}
-	return int(c.last.UsedGas+params.ColdAccountAccessCostEIP2929) - transactionGas
-}
-
-// inContract returns what a call costs a consumer that has the arguments in its code.
-func (b *bench) inContract(c *contract, method string, args ...any) int {
 	data, err := c.ABI.Pack(method, args...)
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	return b.inTransaction(c, method, args...) - calldataGas(data)
+	zeros := bytes.Count(data, []byte{0})
+	calldataGas := zeros*int(params.TxDataZeroGas) + (len(data)-zeros)*int(params.TxDataNonZeroGasEIP2028)
+	return b.inContract(c, method, args...) + calldataGas
 }
 
-func calldataGas(data []byte) int {
-	zeros := uint64(bytes.Count(data, []byte{0}))
-	others := uint64(len(data)) - zeros
-	return int(zeros*params.TxDataZeroGas + others*params.TxDataNonZeroGasEIP2028)
+// inContract returns what a call costs a consumer that has the arguments in its code: the access to a cold account,
+// and the execution.
+func (b *bench) inContract(c *contract, method string, args ...any) int {
+	var gas uint64
+	c.tracer = &tracing.Hooks{OnExit: func(_ int, _ []byte, used uint64, _ error, _ bool) { gas = used }}
+	defer func() { c.tracer = nil }()
+	if _, err := c.call(method, args...); err != nil {
+		b.t.Fatal(err)
+	}
+	if c.fork.AmsterdamTime != nil {
+		return int(gas + params.ColdAccountAccessAmsterdam)
+	}
+	return int(gas + params.ColdAccountAccessCostEIP2929)
 }
 
 func withCommas(gas int) string {
@@ -151,36 +155,51 @@ func withCommas(gas int) string {
 	return fmt.Sprintf("%s,%03d", withCommas(gas/1000), gas%1000)
 }
 
+// tableRow formats a row of a table in docs/internals/gas.md, and checks the first figure against a limit, unless that
+// is 0.
+func tableRow(t *testing.T, what string, limit int, gas ...int) string {
+	t.Helper()
+	if limit > 0 && gas[0] > limit {
+		t.Errorf("%s: %d gas, want at most %d", what, gas[0], limit)
+	}
+	cells := []string{what}
+	for _, figure := range gas {
+		cells = append(cells, withCommas(figure))
+	}
+	return "| " + strings.Join(cells, " | ") + " |\n"
+}
+
 // TestGasPerPriceIsWithinBudget measures the gas per price, and compares the table with docs/internals/gas.md:
 // go test -run TestGasPerPriceIsWithinBudget -v ./deploy/contracts
 func TestGasPerPriceIsWithinBudget(t *testing.T) {
 	t.Parallel()
-	table := "| Update | 3 of 4 signers | 13 of 19 signers |\n|---|---|---|\n"
+	table := "| Update | 3 of 4 signers | 13 of 19 | 3 of 4, Amsterdam | 13 of 19, Amsterdam |\n|---|---|---|---|---|\n"
 	for _, row := range []struct {
 		what         string
 		measure      func(b *bench, count int) int
 		count, pairs int
-		limit        int // with 3 of 4 signers; 0 means no limit
+		decimals     uint8
+		limit        int
 	}{
-		{"Single pair", (*bench).steadyState, 1, 1, maxSinglePriceGas},
-		{"Single pair with a linked feed", (*bench).withFeeds, 1, 1, maxLinkedPriceGas},
-		{"Single pair, roster change scheduled", (*bench).whileScheduled, 1, 1, maxSinglePriceGas},
-		{"1 of 10 pairs", (*bench).steadyState, 1, 10, maxSinglePriceGas},
-		{"Batch of 10 pairs", (*bench).steadyState, 10, 10, maxSinglePriceGas / 3},
-		{"Batch of 10 pairs with linked feeds", (*bench).withFeeds, 10, 10, maxLinkedPriceGas / 2},
-		{"Batch of 30 out of 100 pairs", (*bench).steadyState, 30, 100, maxSinglePriceGas / 3},
-		{"First price, without a feed", (*bench).first, 1, 1, 0},
-		{"Duplicate (reverts with `NothingNew`)", (*bench).repeated, 1, 1, 0},
-		{"Caller-supplied: `read`, 1 of 10 pairs", (*bench).pull, 1, 10, 0},
-		{"Caller-supplied: `verify`, 1 of 10 pairs", (*bench).settle, 1, 10, 0},
-		{"Caller-supplied: `readMany`, 10 pairs", (*bench).pull, 10, 10, 0},
+		{"Single pair", (*bench).steadyState, 1, 1, 8, maxSinglePriceGas},
+		{"Single pair, not 8 decimals", (*bench).steadyState, 1, 1, 18, 0},
+		{"Single pair, roster change scheduled", (*bench).whileScheduled, 1, 1, 8, 0},
+		{"1 of 10 pairs", (*bench).steadyState, 1, 10, 8, 0},
+		{"Batch of 10 pairs", (*bench).steadyState, 10, 10, 8, maxBatchPriceGas},
+		{"Batch of 30 out of 100 pairs", (*bench).steadyState, 30, 100, 8, maxBatchPriceGas},
+		{"Duplicate (reverts)", (*bench).repeated, 1, 1, 8, 0},
+		{"`read`, 1 of 10 pairs", (*bench).pull, 1, 10, 8, 0},
+		{"`verify`, 1 of 10 pairs", (*bench).settle, 1, 10, 8, 0},
+		{"`readMany`, 10 pairs", (*bench).pull, 10, 10, 8, 0},
 	} {
-		few := row.measure(newBench(t, 4, 3, row.pairs), row.count)
-		many := row.measure(newBench(t, 19, 13, row.pairs), row.count)
-		if row.limit > 0 && few >= row.limit {
-			t.Errorf("%s: %d gas, want less than %d", row.what, few, row.limit)
+		var gas []int
+		for _, isAmsterdam := range []bool{false, true} {
+			for _, size := range [][2]int{{4, 3}, {19, 13}} {
+				b := newBench(t, isAmsterdam, size[0], size[1], row.pairs).withFeeds(row.decimals)
+				gas = append(gas, row.measure(b, row.count))
+			}
 		}
-		table += fmt.Sprintf("| %s | %s | %s |\n", row.what, withCommas(few), withCommas(many))
+		table += tableRow(t, row.what, row.limit, gas...)
 	}
 	compareWithDocs(t, "internals/gas.md", "gas", table)
 }
@@ -188,57 +207,75 @@ func TestGasPerPriceIsWithinBudget(t *testing.T) {
 // TestGasOfReadsIsWithinBudget measures what consumers pay.
 func TestGasOfReadsIsWithinBudget(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, 4, 3, 1)
-	pair := string(b.pairs[0])
-	linked, unlinked := b.linkedFeed(pair, 8), b.priceFeed(pair, 8)
-	for range 65 {
+	const pair = "A00-USD"
+	benches := []*bench{newBench(t, false, 4, 3, 1).withFeeds(8), newBench(t, true, 4, 3, 1).withFeeds(8)}
+	table := "| Read | Osaka | Amsterdam |\n|---|---|---|\n"
+	add := func(what string, limit int, measure func(*bench) int) {
+		table += tableRow(t, what, limit, measure(benches[0]), measure(benches[1]))
+	}
+	for _, b := range benches {
+		b.steadyState(1)
+		b.wait(blockTime)
+	}
+	latestRoundData := func(b *bench) int { return b.inContract(b.feed(pair), "latestRoundData") }
+	add("`latestRoundData`", maxReadGas, latestRoundData)
+	add("`latestAnswer`", maxReadGas, func(b *bench) int { return b.inContract(b.feed(pair), "latestAnswer") })
+	add("`getRoundData`", 0, func(b *bench) int { return b.inContract(b.feed(pair), "getRoundData", big.NewInt(firstID)) })
+	add("`latestRoundData` of a `PriceFeed`", 0, func(b *bench) int {
+		return b.inContract(b.priceFeed(pair, 18), "latestRoundData")
+	})
+	add("`latest` of `GossipPrice`", 0, func(b *bench) int { return b.inContract(b.contract, "latest", pair) })
+	add("`latestRoundData`, in the block of an update", maxHiddenReadGas, func(b *bench) int {
 		b.first(1)
-	}
-	table := "| Read | Linked feed | Unlinked feed |\n|---|---|---|\n"
-	add := func(what, method string, args ...any) int {
-		gas := b.inContract(linked, method, args...)
-		table += fmt.Sprintf("| %s | %s | %s |\n", what, withCommas(gas), withCommas(b.inContract(unlinked, method, args...)))
-		return gas
-	}
-	previous := id(b.now.Add(-blockTime - time.Second))
-	b.wait(blockTime)
-	for _, method := range []string{"latestAnswer", "latestRoundData"} {
-		if gas := add("`"+method+"`", method); gas > maxLinkedReadGas {
-			t.Errorf("%s: %d gas, want at most %d", method, gas, maxLinkedReadGas)
-		}
-	}
-	add("`getRoundData`, previous round", "getRoundData", previous)
-	b.first(1)
-	add("`latestRoundData`, in the block of an update", "latestRoundData")
+		return latestRoundData(b)
+	})
 	compareWithDocs(t, "internals/gas.md", "read gas", table)
 }
 
-// TestGasOfOtherCallsMatchesDocs measures what owners pay, and consumers without a feed.
+// TestGasOfOtherCallsMatchesDocs measures what owners pay.
 func TestGasOfOtherCallsMatchesDocs(t *testing.T) {
 	t.Parallel()
-	table := "| Operation (3 of 4 signers) | Gas |\n|---|---|\n"
-	add := func(what string, gas int) { table += fmt.Sprintf("| %s | %s |\n", what, withCommas(gas)) }
-	b := newBench(t, 4, 3, 1)
-	send := func(what, method string, args ...any) {
-		b.expect(done, method, args...)
-		add(what, int(b.last.UsedGas))
+	const pair = "A00-USD"
+	benches := []*bench{newBench(t, false, 4, 3, 1), newBench(t, true, 4, 3, 1)}
+	table := "| Operation (3 of 4 signers) | Osaka | Amsterdam |\n|---|---|---|\n"
+	add := func(what string, send func(*bench)) {
+		send(benches[0])
+		send(benches[1])
+		table += tableRow(t, what, 0, int(benches[0].last.UsedGas), int(benches[1].last.UsedGas))
 	}
-	pair := string(b.pairs[0])
-	add("Deploy `GossipPrice`", int(b.last.UsedGas))
-	send("`addFeed` (64 history slots)", "addFeed", pair, uint8(8))
-	add("Deploy an unlinked feed (64 history slots)", int(b.priceFeed("OTHER-USD", 8).last.UsedGas))
-	add("First price, with a linked feed", b.first(1))
-	b.wait(blockTime)
-	add("`latest`", b.inContract(b.contract, "latest", pair))
-	send("`keep`, 100 more slots", "keep", pair, uint16(164))
-	b.schedule(b.members, 3, b.now.Add(time.Hour))
-	add("`schedule`", int(b.last.UsedGas))
-	send("`pause`", "pause", pair)
-	send("`resume`", "resume", pair)
-	for i := range 19 {
-		b.linkedFeed(fmt.Sprintf("B%d-USD", i), 8)
-	}
-	b.wait(blockTime)
-	send("`revoke`, with 20 linked feeds", "revoke", addressesOf(b.members), uint8(3), maxAgeArgument)
+	add("Deploy `GossipPrice`", func(*bench) {})
+	add("`addFeed`", func(b *bench) { b.withFeeds(8) })
+	add("Deploy a `PriceFeed`", func(b *bench) { b.last = b.priceFeed(pair, 18).last })
+	add("`schedule`", func(b *bench) { b.schedule(b.members, 3, b.now.Add(time.Hour)) })
+	add("`pause`", func(b *bench) { b.expect(done, "pause", pair) })
+	add("`resume`, with wrong rounds", func(b *bench) {
+		b.expect(done, "resume", []string{pair}, uint32(0), uint32(b.now.Unix()), uint64(1))
+	})
+	add("`revoke` of 3 keys, with 20 feeds", func(b *bench) {
+		b.addFeeds(19)
+		b.expect(done, "revoke", addressesOf(forge.Keys(t, 7)[3:]), uint8(3), maxAgeArgument)
+	})
 	compareWithDocs(t, "internals/gas.md", "other gas", table)
+}
+
+// revoke writes to every feed, and bans the keys of every term. It is for emergencies, so it must fit a transaction
+// even after eight complete changes of the largest roster.
+func TestGasOfLargestRevokeIsWithinBudget(t *testing.T) {
+	t.Parallel()
+	const members, quorum, maxTerms = 46, 31, 8
+	keys := slices.Collect(slices.Chunk(forge.Keys(t, (maxTerms+1)*members), members))
+	for isAmsterdam, budget := range map[bool]uint64{false: params.MaxTxGas, true: 60_000_000} {
+		b := newBench(t, isAmsterdam, members, quorum, 0)
+		b.expect(done, "configure", addressesOf(keys[0]), uint8(quorum), maxAgeArgument)
+		b.addFeeds(maxFeeds)
+		for i := 1; i < maxTerms; i++ {
+			b.schedule(keys[i], quorum, b.now.Add(time.Duration(i)*time.Second))
+		}
+		b.wait(blockTime)
+		b.expect(done, "revoke", addressesOf(keys[maxTerms]), uint8(quorum), maxAgeArgument)
+		t.Logf("Amsterdam = %t: %d gas", isAmsterdam, b.last.UsedGas)
+		if b.last.UsedGas > budget {
+			t.Errorf("Amsterdam = %t: revoke took %d gas, want at most %d", isAmsterdam, b.last.UsedGas, budget)
+		}
+	}
 }

@@ -12,16 +12,19 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
+// never is the first and last wrong round of a mistaken pause.
+var never time.Time
+
 // oracle is a contract with one signer, for tests that aren't about quorums.
 type oracle struct {
 	*contract
 	keys  []signing.Key // the current signers
-	spare []signing.Key // the signers after replaceSigners
+	spare []signing.Key // what replaceSigners draws from
 }
 
 func newOracle(t *testing.T) *oracle {
 	t.Helper()
-	keys := forge.Keys(t, 2)
+	keys := forge.Keys(t, 3)
 	return &oracle{contract: newChain(t).gossipPrice(keys[:1], 1), keys: keys[:1], spare: keys[1:]}
 }
 
@@ -50,14 +53,37 @@ func (c *oracle) revoke() {
 // replaceSigners clears all prices, and replaces every signer.
 func (c *oracle) replaceSigners() {
 	c.t.Helper()
-	c.keys, c.spare = c.spare, c.keys
+	c.keys, c.spare = c.spare[:1], c.spare[1:]
 	c.revoke()
 }
 
-func (c *oracle) pauseAndResume(pair string) {
+// resumeArgs returns the arguments of resume. Zero times mean that no round was wrong.
+func (c *oracle) resumeArgs(from, until time.Time, pairs ...string) []any {
+	c.t.Helper()
+	pauses, err := c.call("pauses")
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return []any{pairs, uint32(max(from.Unix(), 0)), uint32(max(until.Unix(), 0)), pauses[0]}
+}
+
+// resume ends a pair's pause, and names its wrong rounds.
+func (c *oracle) resume(pair string, from, until time.Time) {
+	c.t.Helper()
+	c.expect(done, "resume", c.resumeArgs(from, until, pair)...)
+}
+
+// withdraw pauses a pair, and resumes it with these wrong rounds.
+func (c *oracle) withdraw(pair string, from, until time.Time) {
 	c.t.Helper()
 	c.expect(done, "pause", pair)
-	c.expect(done, "resume", pair)
+	c.resume(pair, from, until)
+}
+
+// feeds returns the feed of ETH-USD, and a PriceFeed that reads it.
+func (c *oracle) feeds() []*contract {
+	c.t.Helper()
+	return []*contract{c.feed("ETH-USD"), c.priceFeed("ETH-USD", 0)}
 }
 
 // expectAs is expect for a call from another account.

@@ -2,12 +2,11 @@ package contracts_test
 
 import (
 	"fmt"
+	"math"
 	"testing"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
-
-	"github.com/gossip-price/gossip-price/test/forge"
 )
 
 // Accounts other than the owner.
@@ -23,7 +22,7 @@ func (c *oracle) expectHidden(round time.Time, feeds ...*contract) {
 	c.expect(notFound, "tryLatest", "ETH-USD")
 	c.expect(notFound, "tryRound", "ETH-USD", id(round))
 	for _, feed := range feeds {
-		feed.expectNoPrice(round)
+		feed.expectNoPrice()
 	}
 }
 
@@ -56,9 +55,11 @@ func TestContractGuardianCanOnlyPause(t *testing.T) {
 	c.expect(done, "setGuardian", guardian)
 	c.sender = guardian
 	c.expect(done, "pause", "ETH-USD")
-	signers := addressesOf(c.spare)
+	signers := addressesOf(c.spare[:1])
 	for method, args := range map[string][]any{
-		"resume":            {"ETH-USD"},
+		"resume":            {[]string{"ETH-USD"}, uint32(0), uint32(0), uint64(1)},
+		"ban":               {signers},
+		"handOver":          {stranger},
 		"setGuardian":       {stranger},
 		"addFeed":           {"ETH-USD", uint8(8)},
 		"configure":         {signers, uint8(1), maxAgeArgument},
@@ -66,7 +67,6 @@ func TestContractGuardianCanOnlyPause(t *testing.T) {
 		"schedule":          {signers, uint8(1), unix(c.now)},
 		"transferOwnership": {guardian},
 		"acceptOwnership":   nil,
-		"renounceOwnership": nil,
 	} {
 		c.expect(unauthorized, method, args...)
 	}
@@ -75,7 +75,7 @@ func TestContractGuardianCanOnlyPause(t *testing.T) {
 func TestContractPauseHidesEveryPriceAtOnce(t *testing.T) {
 	t.Parallel()
 	c := newOracle(t)
-	feeds := []*contract{c.linkedFeed("ETH-USD", 0), c.priceFeed("ETH-USD", 0)}
+	feeds := c.feeds()
 	round := c.push(3000)
 	fresh := c.sign(c.now, c.now)
 	c.wait(blockTime)
@@ -92,7 +92,7 @@ func TestContractPauseHidesEveryPriceAtOnce(t *testing.T) {
 func TestContractStoresBatchesWithPausedPair(t *testing.T) {
 	t.Parallel()
 	c := newOracle(t)
-	paused, other := c.linkedFeed("ETH-USD", 0), c.linkedFeed("BTC-USD", 0)
+	paused, other := c.feed("ETH-USD"), c.feed("BTC-USD")
 	c.expect(done, "pause", "ETH-USD")
 	round := c.now
 	c.wait(blockTime)
@@ -103,110 +103,65 @@ func TestContractStoresBatchesWithPausedPair(t *testing.T) {
 
 	c.expectHidden(round, paused)
 	c.expect("[[{"+entry(3280, round)+"}]]", "newest", []string{"ETH-USD"})
-	c.expectCopy(other, 91250, round)
+	other.expectPrice(firstID, 91250, round)
 	c.expect("[[{"+entry(91250, round)+"}]]", "readMany", []string{"BTC-USD"}, batch)
 	c.expect("NoPrice", "readMany", []string{"BTC-USD", "ETH-USD"}, batch)
 }
 
-func TestContractResumeClearsPairsHistory(t *testing.T) {
+func TestContractPausesSeveralPairsInOneCall(t *testing.T) {
 	t.Parallel()
 	c := newOracle(t)
-	feeds := []*contract{c.linkedFeed("ETH-USD", 0), c.priceFeed("ETH-USD", 0)}
-	c.expect("NotPaused", "resume", "ETH-USD")
-	c.push(3000)
-	c.expect(done, "pause", "ETH-USD")
-	wrong := c.push(1)
-	c.expect(done, "resume", "ETH-USD")
-	c.expectEvents("Resumed ETH-USD []")
-	c.expect("[false]", "paused", "ETH-USD")
-	c.expect("NotPaused", "resume", "ETH-USD")
-	c.expectHidden(wrong, feeds...)
-	c.wait(blockTime)
-	c.expectHidden(wrong, feeds...)
-
-	round := c.push(3100)
-	c.expectHidden(wrong, feeds...)
-	c.wait(blockTime)
-	c.expectCopy(feeds[0], 3100, round)
-	for _, feed := range feeds {
-		feed.expectPrice(3100, round)
-		feed.expect("NoDataPresent", "getRoundData", id(wrong))
-	}
+	pairs := []string{"ETH-USD", "XRP-USD"} // the second has no feed
+	c.expectAs(stranger, unauthorized, "pauseMany", pairs)
+	c.expect(done, "setGuardian", guardian)
+	c.expectAs(guardian, done, "pauseMany", pairs)
+	c.expectEvents("Paused ETH-USD []", "Paused XRP-USD []")
+	c.expect("[false]", "paused", "BTC-USD")
+	c.expect(done, "resume", c.resumeArgs(never, never, pairs...)...)
+	c.expectEvents("Resumed ETH-USD [0 0]", "Resumed XRP-USD [0 0]")
+	c.expect("[false]", "paused", "XRP-USD")
 }
 
-// A revoke resets a pair's timestamps, but must not reopen the time before its resume.
-func TestContractAcceptsOnlyPricesObservedAfterResume(t *testing.T) {
-	t.Parallel()
-	for name, then := range map[string]func(*oracle){
-		"no revoke":                    func(*oracle) {},
-		"revoke with the same signers": (*oracle).revoke,
-		"revoke with new signers":      (*oracle).replaceSigners,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := newOracle(t)
-			c.push(3000)
-			c.wait(blockTime)
-			c.pauseAndResume("ETH-USD")
-			round, first := c.now, c.now.Add(time.Second)
-			c.wait(blockTime)
-			then(c)
-
-			early := c.sign(round, first.Add(-time.Millisecond))
-			c.expect("NothingNew", "update", early)
-			c.expect("TooOld", "read", "ETH-USD", early)
-			c.expect("TooOld", "readMany", []string{"ETH-USD"}, early)
-
-			timely := c.sign(round, first)
-			c.expect(priceOf(timely), "read", "ETH-USD", timely)
-			c.expect(done, "update", timely)
-			c.wait(blockTime)
-			c.expect(priceOf(timely), "latest", "ETH-USD")
-		})
-	}
-}
-
-func TestContractRevokeKeepsPairPaused(t *testing.T) {
+// The previous owner may have been a thief.
+func TestContractNewOwnerHasNoGuardian(t *testing.T) {
 	t.Parallel()
 	c := newOracle(t)
-	feed := c.linkedFeed("ETH-USD", 0)
-	c.expect(done, "pause", "ETH-USD")
-	for _, revoke := range []func(){c.revoke, c.replaceSigners} {
-		revoke()
-		round := c.push(3000)
-		c.wait(blockTime)
-		c.expect("[true]", "paused", "ETH-USD")
-		c.expectHidden(round, feed)
-	}
+	c.expect(done, "setGuardian", guardian)
+	c.expect(done, "transferOwnership", stranger)
+	c.expectAs(stranger, done, "acceptOwnership")
+	c.expectAs(guardian, unauthorized, "pause", "ETH-USD")
 }
 
 func TestContractStatusDescribesEachPair(t *testing.T) {
 	t.Parallel()
 	c := newOracle(t)
-	feed := c.linkedFeed("ETH-USD", 8)
-	c.pauseAndResume("BTC-USD")
-	resumed := c.now
+	wrong := c.now
+	c.withdraw("BTC-USD", wrong, wrong)
 	c.expect(done, "pause", "ETH-USD")
 	round := c.push(3000)
 	expectStatus := func(newest string) {
 		t.Helper()
-		want := fmt.Sprintf("[[{{%s} true 0 %s} {{0 0 0} false %d %s} {{0 0 0} false 0 %[4]s}]]",
-			newest, feed.address, resumed.Unix(), common.Address{})
-		c.expect(want, "status", []string{"ETH-USD", "BTC-USD", "SOL-USD"})
+		want := fmt.Sprintf("[[{{%s} true 0 %s} {{0 0 0} false %d %s} {{0 0 0} false %d %s}]]",
+			newest, c.feed("ETH-USD").address, wrong.Unix(), c.feed("BTC-USD").address, math.MaxUint32, common.Address{})
+		c.expect(want, "status", []string{"ETH-USD", "BTC-USD", "XRP-USD"})
 	}
 	expectStatus(entry(3000, round))
 	c.replaceSigners()
 	expectStatus("0 0 0")
 }
 
-// A guardian may type the name into a wallet, and a pause of "eth-usd" would look like a success.
+// A guardian may type the name into a wallet, and a pause of "ETHUSD" would look like a success.
 func TestContractRejectsAMistypedPairInPauseAndAddFeed(t *testing.T) {
 	t.Parallel()
-	c := newChain(t).gossipPrice(forge.Keys(t, 4), 3)
-	for _, pair := range []string{"eth-usd", "ETH/USD", "ETH-USD ", "ETH–USD", "A@-B", "A[-B", "A:-B", "A,B", "A.B"} {
+	c := newOracle(t)
+	for _, pair := range []string{
+		"", "-", "ETH", "ETHUSD", "ETH-", "-USD", "ETH/USD", "eth-usd", "ETH-USD ", "ETH--USD", "ETH-USD-X", "ETH–USD",
+		"ABCDEFGHIJKLM-USD", "ETH-ABCDEFGHIJKLM", "A@-B", "A[-B", "A/-B", "A:-B", "A,B", "A.B",
+	} {
 		c.expect("BadPair", "pause", pair)
 		c.expect("BadPair", "addFeed", pair, uint8(8))
 	}
-	c.expect(done, "pause", "AZ09-AZ09")
-	c.expect(done, "addFeed", "AZ09-AZ09", uint8(8))
+	const longest = "AZ09AZ09AZ09-AZ09AZ09AZ09"
+	c.expect(done, "pause", longest)
+	c.addFeed(longest, 8).expect("["+longest+"]", "description")
 }

@@ -30,14 +30,32 @@ const (
 	prices = "BTC-USD 91250\nETH-USD 3280\nSOL-USD 142\n"
 )
 
-// gossipPrice deploys GossipPrice with a roster.
-func (c *chain) gossipPrice(keys []signing.Key, quorum int) *contract {
+// withoutFeeds deploys GossipPrice with a roster.
+func (c *chain) withoutFeeds(keys []signing.Key, quorum int) *contract {
 	c.t.Helper()
 	created, err := c.deploy("GossipPrice", network, addressesOf(keys), uint8(quorum), maxAgeArgument, c.sender)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	return created
+}
+
+// gossipPrice deploys GossipPrice with a roster, and with a feed in whole dollars for each pair in prices.
+func (c *chain) gossipPrice(keys []signing.Key, quorum int) *contract {
+	c.t.Helper()
+	created := c.withoutFeeds(keys, quorum)
+	for _, pair := range []string{"BTC-USD", "ETH-USD", "SOL-USD"} {
+		created.addFeed(pair, 0)
+	}
+	return created
+}
+
+// deployReleased runs a function that deploys a contract, with the bytecode of a release.
+func (c *chain) deployReleased(release string, deploy func() *contract) *contract {
+	usual := c.dir
+	c.dir = "../../test/released/testdata/" + release + "/contracts"
+	defer func() { c.dir = usual }()
+	return deploy()
 }
 
 // priceFeed deploys a PriceFeed that reads from this contract.
@@ -50,17 +68,24 @@ func (c *contract) priceFeed(pair string, decimals uint8) *contract {
 	return created
 }
 
-// linkedFeed has the owner add a feed to this contract.
-func (c *contract) linkedFeed(pair string, decimals uint8) *contract {
+// addFeed has the owner add a feed to this contract.
+func (c *contract) addFeed(pair string, decimals uint8) *contract {
 	c.t.Helper()
 	c.expect(done, "addFeed", pair, decimals)
-	added := c.last
+	return c.feed(pair)
+}
+
+// feed returns a pair's feed, with the functions that consumers call.
+func (c *contract) feed(pair string) *contract {
+	c.t.Helper()
+	last := c.last
 	values, err := c.call("feedOf", pair)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	address, _ := values[0].(common.Address)
-	return &contract{Contract: c.compiled("PriceFeed"), chain: c.chain, address: address, last: added}
+	c.last = last
+	return &contract{Contract: c.compiled("PriceFeed"), chain: c.chain, address: address}
 }
 
 func addressesOf(keys []signing.Key) []common.Address {

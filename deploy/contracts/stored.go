@@ -20,18 +20,18 @@ const minSplit = 16
 
 // Stored is a contract's state for one pair: its newest price, its pause and its feed.
 type Stored struct {
-	Price *big.Int // scaled by 10^18; nil if there is no price
-	Round time.Time
+	Price      *big.Int // scaled by 10^18; nil if there is no price
+	Round      time.Time
+	ObservedAt time.Time
 
-	Paused    bool            // consumers can't see the price
-	ResumedAt time.Time       // the block that last ended a pause, or zero
-	Feed      signing.Address // the linked feed, or zero
+	Paused bool            // consumers can't see the price
+	Cutoff time.Time       // the contract skips the rounds up to this one; in the future if the pair needs a feed
+	Feed   signing.Address // zero if there is none
 }
 
-// IsAfterResume reports whether a price was observed late enough for the contract, which skips any price from before
-// the end of the pair's last pause.
-func (s Stored) IsAfterResume(observed time.Time) bool {
-	return observed.Truncate(time.Second).After(s.ResumedAt)
+// IsAfterCutoff reports whether a price is late enough for the contract to store it.
+func (s Stored) IsAfterCutoff(round, observed time.Time) bool {
+	return round.After(s.Cutoff) && observed.Truncate(time.Second).After(s.Cutoff)
 }
 
 // Newest returns the state of each pair at the given block, or at the latest block if block is nil.
@@ -99,34 +99,21 @@ type pairStatus struct {
 }
 
 func (d *Deployed) fetchOnce(ctx context.Context, block *big.Int, pairs []price.Pair, into []Stored) error {
-	statuses, err := d.statuses(ctx, block, pairs)
-	if err != nil {
+	var statuses []pairStatus
+	if err := d.call(ctx, block, &statuses, "status", pairs); err != nil {
 		return err
 	}
 	if len(statuses) != len(pairs) {
 		return fmt.Errorf("read stored prices: got %d results for %d pairs", len(statuses), len(pairs))
 	}
 	for i, status := range statuses {
-		into[i] = Stored{Paused: status.Paused, ResumedAt: timeOf(status.ResumedAt), Feed: signing.Address(status.Feed)}
+		into[i] = Stored{Paused: status.Paused, Cutoff: timeOf(status.ResumedAt), Feed: signing.Address(status.Feed)}
 		if status.Newest.Round > 0 {
 			into[i].Price, into[i].Round = status.Newest.Price, timeOf(status.Newest.Round)
+			into[i].ObservedAt = time.UnixMilli(int64(status.Newest.ObservedAt))
 		}
 	}
 	return nil
-}
-
-func (d *Deployed) statuses(ctx context.Context, block *big.Int, pairs []price.Pair) ([]pairStatus, error) {
-	var statuses []pairStatus
-	if d.CanPause {
-		err := d.call(ctx, block, &statuses, "status", pairs)
-		return statuses, err
-	}
-	var entries []entry
-	err := d.call(ctx, block, &entries, "newest", pairs)
-	for _, newest := range entries {
-		statuses = append(statuses, pairStatus{Newest: newest})
-	}
-	return statuses, err
 }
 
 // timeOf converts a contract's Unix seconds, in which 0 means no time.

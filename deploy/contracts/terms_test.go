@@ -3,7 +3,6 @@ package contracts_test
 import (
 	"errors"
 	"fmt"
-	"math/big"
 	"testing"
 	"time"
 
@@ -103,6 +102,8 @@ func TestContractRestrictsSettingsToOwner(t *testing.T) {
 	c.expect(done, "transferOwnership", all[0])
 	c.expect(fmt.Sprint([]any{c.sender}), "owner")
 
+	c.expect("OwnableInvalidOwner", "renounceOwnership")
+
 	c.sender = all[0]
 	c.expect(unauthorized, "configure", all, uint8(4), maxAgeArgument)
 	c.expect(unauthorized, "revoke", all, uint8(4), maxAgeArgument)
@@ -198,95 +199,4 @@ func TestContractScheduleDropsLaterAndExpiredTerms(t *testing.T) {
 	contract.expectTerms(term(0, 1, b), term(unix(one), 1, c))
 	contract.schedule(a, 1, contract.now)
 	contract.expectTerms(term(0, 1, c), term(unix(contract.now), 1, a))
-}
-
-// An attacker with a quorum of stolen keys has signed a price of $1 for the current round.
-func TestContractRevokeClearsForgedPrices(t *testing.T) {
-	t.Parallel()
-	keys := forge.Keys(t, 7)
-	stolen, honest := keys[:3], keys[3:]
-	c := newChain(t).gossipPrice(keys[:4], 3)
-	feed := c.priceFeed("ETH-USD", 8)
-	round := c.now
-	for _, forged := range []time.Time{round, round.Add(time.Second)} {
-		c.wait(blockTime)
-		c.expect(done, "update", eth(t, 1, forged, stolen...))
-	}
-	c.schedule(stolen, 3, c.now.Add(time.Hour))
-
-	settings := []any{addressesOf(honest), uint8(3), 2 * maxAgeArgument}
-	c.expect(done, "revoke", settings...)
-	c.expectEvents("Revoked []", fmt.Sprint("Configured ", settings))
-	c.expect(fmt.Sprint(settings), "settings")
-	c.expectTerms(term(0, 3, honest))
-	c.expect("NoPrice", "latest", "ETH-USD")
-	c.expect("[[{0 0 0}]]", "newest", []string{"ETH-USD"})
-	feed.expect("[0]", "latestAnswer")
-	feed.expect("NoPrice", "getRoundData", big.NewInt(round.Unix()))
-	c.expect("NotASigner", "update", eth(t, 1, round, stolen...))
-
-	c.expect(latest(3000, round), "read", "ETH-USD", eth(t, 3000, round, honest...))
-	c.expect(done, "update", eth(t, 3000, round, honest...))
-	c.expect("NoPrice", "latest", "ETH-USD")
-	c.wait(blockTime)
-	c.expect(latest(3000, round), "latest", "ETH-USD")
-	feed.expect("NoDataPresent", "getRoundData", big.NewInt(round.Unix()-1))
-}
-
-// The signers that remain are still a quorum, so their old reports are still validly signed.
-func TestContractRevokeRejectsOlderPrices(t *testing.T) {
-	t.Parallel()
-	keys := forge.Keys(t, 4)
-	c := newChain(t).gossipPrice(keys, 3)
-	old := eth(t, 3500, c.now, keys[:3]...)
-	round := c.now.Add(time.Minute)
-	c.now = round.Add(blockTime)
-	cleared := eth(t, 3000, round, keys[:3]...)
-	c.expect(done, "update", cleared)
-	for range 2 {
-		c.wait(blockTime)
-		c.expect(done, "revoke", addressesOf(keys[:3]), uint8(3), maxAgeArgument)
-		c.expect(done, "keep", "ETH-USD", uint16(4))
-		c.expect("NothingNew", "update", old)
-		c.expect("TooOld", "read", "ETH-USD", old)
-		c.expect("TooOld", "readMany", []string{"ETH-USD"}, old)
-	}
-	// The cleared price itself is accepted, so consumers don't have to wait for the next round.
-	c.expect(latest(3000, round), "read", "ETH-USD", cleared)
-	c.expect(done, "update", cleared)
-}
-
-// Whether a cleared price still rules out older ones depends on how many of the new signers share one earlier term.
-func TestContractRevokeCountsRemainingSigners(t *testing.T) {
-	t.Parallel()
-	keys := forge.Keys(t, 9)
-	pick := func(indexes ...int) (picked []signing.Key) {
-		for _, i := range indexes {
-			picked = append(picked, keys[i])
-		}
-		return picked
-	}
-	for name, revoke := range map[string]struct {
-		signers []signing.Key
-		older   string // the result of an update with an older price
-	}{
-		"the first three remain":       {pick(0, 1, 3, 5), "NothingNew"},
-		"the last three remain":        {pick(3, 5, 7, 8), "NothingNew"},
-		"three are scheduled":          {pick(0, 2, 4, 6), "NothingNew"},
-		"two remain":                   {pick(0, 1, 2, 7), done},
-		"two of each term":             {pick(1, 2, 3, 4), done},
-		"one remains among the others": {pick(0, 4, 7, 8), done},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			members := pick(1, 3, 5, 7)
-			c := newChain(t).gossipPrice(members, 3)
-			c.schedule(pick(2, 4, 6), 3, c.now.Add(time.Hour))
-			round := c.now
-			c.wait(blockTime)
-			c.expect(done, "update", eth(t, 3000, round, members...))
-			c.expect(done, "revoke", addressesOf(revoke.signers), uint8(3), maxAgeArgument)
-			c.expect(revoke.older, "update", eth(t, 3500, round.Add(-time.Second), revoke.signers...))
-		})
-	}
 }

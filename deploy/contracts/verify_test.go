@@ -46,24 +46,21 @@ func TestContractVerifyAcceptsOnlyCurrentSigners(t *testing.T) {
 	c.expect(latest(3000, round), "verify", "ETH-USD", eth(t, 3000, round, joining...))
 }
 
-// Clocks differ, so a price can be observed shortly before its round starts.
-func TestContractVerifyRejectsPricesFromBeforeRevokeOrResume(t *testing.T) {
+func TestContractVerifyRejectsOnlyTheWrongRounds(t *testing.T) {
 	t.Parallel()
-	for name, clearPrices := range map[string]func(*oracle){
-		"revoke with the same signers": (*oracle).revoke,
-		"revoke with new signers":      (*oracle).replaceSigners,
-		"resume":                       func(c *oracle) { c.pauseAndResume("ETH-USD") },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := newOracle(t)
-			clearPrices(c)
-			cleared, next := c.now, c.now.Add(time.Second)
-			c.wait(blockTime)
-			c.expect("TooOld", "verify", "ETH-USD", c.sign(cleared, next))
-			c.expect("TooOld", "verify", "ETH-USD", c.sign(next, next.Add(-time.Millisecond)))
-			c.expect(latest(3280, next), "verify", "ETH-USD", c.sign(next, next))
-		})
+	c := newOracle(t)
+	start := c.now
+	at := func(seconds int) time.Time { return start.Add(time.Duration(seconds) * time.Second) }
+	c.wait(blockTime)
+	c.withdraw("ETH-USD", at(5), at(5))
+	c.withdraw("ETH-USD", at(1), at(3))
+	c.revoke()
+	for second, isWrong := range []bool{false, true, true, true, false, true, false} {
+		want := latest(3280, at(second))
+		if isWrong {
+			want = "TooOld"
+		}
+		c.expect(want, "verify", "ETH-USD", c.sign(at(second), at(second)))
 	}
 }
 
@@ -72,10 +69,10 @@ func TestContractVerifyIgnoresOtherPairsPause(t *testing.T) {
 	c := newOracle(t)
 	r := c.sign(c.now, c.now)
 	c.wait(blockTime)
-	for _, method := range []string{"pause", "resume"} {
-		c.expect(done, method, "BTC-USD")
-		c.expect(priceOf(r), "verify", "ETH-USD", r)
-	}
+	c.expect(done, "pause", "BTC-USD")
+	c.expect(priceOf(r), "verify", "ETH-USD", r)
+	c.resume("BTC-USD", never, c.now)
+	c.expect(priceOf(r), "verify", "ETH-USD", r)
 }
 
 func TestContractVerifyRejectsInvalidReports(t *testing.T) {

@@ -36,10 +36,10 @@ func (r *running) expectAllPairs() {
 }
 
 // Prices that don't fit in one transaction are split across several, and the relay stays ready meanwhile.
-func TestThousandPairsAreSplitIntoBatches(t *testing.T) {
+func TestManyPairsAreSplitIntoBatches(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	const manyPairs = 1000 // the documented limit
+	const manyPairs = 500 // the most feeds that a contract can have
 	with(t, func(w *world) {
 		r := w.start(pairs(manyPairs))
 		r.give(w.rows(3000, r.Pairs)...)
@@ -148,6 +148,7 @@ func TestRelaysPayForEachBatchOnce(t *testing.T) {
 			t.Parallel()
 			with(t, func(w *world) {
 				const batches = 5
+				w.addFeeds(storetest.Pairs(batches * sender.MaxPrices)...)
 				rows := w.rows(3000, storetest.Pairs(batches*sender.MaxPrices))
 				others := forge.Addresses(w.payers)
 				var relays []*running

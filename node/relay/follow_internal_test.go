@@ -124,6 +124,25 @@ func TestFollowReceivesLatestAndStreamedPrices(t *testing.T) {
 	})
 }
 
+// In a quiet market, the new signers' price may be the node's last for an hour.
+func TestFollowFetchesAPriceAgainThatAForgedOneSuperseded(t *testing.T) {
+	t.Parallel()
+	network := storetest.NewNetwork(t, "test", 1, 1)
+	rowAt := func(round consensus.Round, signers string) consensus.Row {
+		return signedBy(t, network.Certify(t, round, 3000, "ETH-USD").Row("test", "ETH-USD"), signers)
+	}
+	node := &fakeNode{latest: []consensus.Row{rowAt(1000, "bcd")}, streamed: []consensus.Row{rowAt(2000, "abc")}}
+	var isRevoked bool
+	followUntil(t, node, []price.Pair{"ETH-USD"}, func(r *Relay, _ string) bool {
+		prices, _ := r.lanes[0].cache.Of("ETH-USD")
+		if !isRevoked && len(prices) == 2 {
+			isRevoked, node.latest[0] = true, rowAt(1500, "cde")
+			r.lanes[0].pretendSettings(contracts.Settings{Terms: []contracts.Term{{Term: parseTerm(t, "3cdef")}}, MaxAge: time.Hour})
+		}
+		return len(prices) == 1 && prices[0].Round() == 1500
+	})
+}
+
 // An invalid price, such as an old one signed by a former member, must not block the other pairs.
 func TestFollowReportsInvalidPriceAndKeepsOthers(t *testing.T) {
 	t.Parallel()

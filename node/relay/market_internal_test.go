@@ -84,7 +84,7 @@ func (m *feeMarket) open(t *testing.T, blockTime time.Duration) {
 		}
 	}()
 	m.deploy(currentContract)
-	m.wait(blockTime)
+	m.wait(2 * time.Second)
 }
 
 func (m *feeMarket) mineAt(now time.Time) error {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
-	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -293,32 +292,51 @@ func TestMissingContractFailsReadiness(t *testing.T) {
 	})
 }
 
-func TestV1ContractFailsReadinessAndNamesTheUpgradeStep(t *testing.T) {
+func TestUnsupportedContractFailsReadinessAndNamesTheChangelog(t *testing.T) {
 	t.Parallel()
 	with(t, func(w *world) {
-		w.deploy("../../test/released/testdata/64e38eb/contracts/GossipPrice.json")
+		w.create("../../test/released/testdata/0609fee/contracts/GossipPrice.json")
 		r := w.start()
 		w.wait(2 * time.Second)
-		r.expectNotReady("at once", `"Replace a contract" in docs/guides/upgrade.md`)
+		r.expectNotReady("at once", "see CHANGELOG.md")
 	})
 }
 
-// A provider may report a revert that didn't happen.
-func TestRevertedTermsCallIsNotBlamedOnAV1Contract(t *testing.T) {
+func TestRelayPushesToTheLastReleasesContractWithoutAFeed(t *testing.T) {
 	t.Parallel()
 	with(t, func(w *world) {
-		terms := hexutil.Encode(crypto.Keccak256([]byte("terms()"))[:4])
-		r := w.startWithRPC(on("eth_call", func(c *call) rpcResponse {
-			if strings.Contains(fmt.Sprintf("%s", c.Params), terms) {
-				return reject("execution reverted")(c)
-			}
-			return c.pass()
-		}))
-		w.wait(settle)
-		r.expectNotReady("while the call reverts", "call terms()")
-		if checks := fmt.Sprint(r.Checks()); strings.Contains(checks, "v1") {
-			t.Errorf("got the checks %s, want no mention of a v1 contract", checks)
+		w.create("../../test/released/testdata/4d813ca/contracts/GossipPrice.json")
+		r := w.startReady()
+		w.asOwner("pause", "ETH-USD")
+		r.give(w.row("1"))
+		w.asOwner("resume", "ETH-USD")
+		w.wait(idleInterval)
+		r.expectNotReady("after the resume", "has withdrawn the rounds")
+		w.deliver("3100", r)
+		if got := w.latest("ETH-USD"); got != "3100.00" {
+			t.Errorf("price = %s, want 3100.00", got)
 		}
+		r.expectReady("after a new price")
+	})
+}
+
+func TestPairWithoutAFeedFailsReadinessAndCostsNothing(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		both := []price.Pair{"BTC-USD", "ETH-USD"}
+		w.feeds["BTC-USD"] = true
+		r := w.start(func(o *Options) { o.Pairs = both })
+		r.give(w.rows(3000, both)...)
+		w.wait(2 * settle)
+		w.expect("without the other feed", "3001.00", 1)
+		expectContains(w.t, fmt.Sprint(r.Ready()), "has no feed", "--feeds-for BTC-USD")
+		if estimates := len(r.rpc.received("eth_estimateGas")); estimates > 2 {
+			t.Errorf("got %d gas estimates, want only those of the first push", estimates)
+		}
+		w.asOwner("addFeed", "BTC-USD", uint8(8))
+		w.wait(idleInterval)
+		r.expectAllPairs()
+		r.expectReady("with the feed")
 	})
 }
 

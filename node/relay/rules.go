@@ -72,6 +72,7 @@ func (l *lane) applyRules() {
 	if len(dropped) == 0 {
 		return
 	}
+	l.drops.Add(1)
 	row := &dropped[0].Row
 	l.log.Warn("dropped prices after signer change", "pair", row.Pair, "round", row.RoundTime,
 		"network", row.Network, "round_time", row.RoundTime, "reason", dropped[0].Reason, "prices", len(dropped))

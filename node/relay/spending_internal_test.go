@@ -298,9 +298,8 @@ func TestStartupLogSaysHowManyPushesTheLimitsBuy(t *testing.T) {
 	t.Parallel()
 	with(t, func(w *world) {
 		limit := func(o *Options) { o.MaxSpend = big.NewInt(params.Ether / 20) }
-		expectContains(w.t, w.start(limit).log.String(), "pushes=16 pairs=1 gas_per_push=62200")
-		w.asOwner("addFeed", "ETH-USD", uint8(8))
-		expectContains(w.t, w.start(limit).log.String(), "pushes=14 pairs=1 gas_per_push=70500")
+		expectContains(w.t, w.start(limit).log.String(), "pushes=13 pairs=1 gas_per_push=75300")
+		expectContains(w.t, w.start(limit, pairs(10)).log.String(), "pushes=2 pairs=10 gas_per_push=382200")
 	})
 }
 

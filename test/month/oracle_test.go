@@ -172,6 +172,11 @@ func startChain(b *testing.B, members []signing.Key, quorum int, owner, payer si
 	address, _, err := bind.DeployContract(from, compiled.Bytecode, chain.Client(), arguments)
 	must(b, err)
 	chain.Commit()
+	for _, pair := range []string{pair} {
+		_, err = bind.NewBoundContract(address, compiled.ABI, nil, chain.Client(), nil).Transact(from, "addFeed", pair, uint8(8))
+		must(b, err)
+		chain.Commit()
+	}
 	contract, err := contracts.Open(b.Context(), chain.Client(), address)
 	must(b, err)
 	inBackground(b, func(ctx context.Context) error {

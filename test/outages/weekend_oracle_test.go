@@ -134,6 +134,11 @@ func startChain(
 	address, _, err = bind.DeployContract(from, compiled.Bytecode, chain.Client(), arguments)
 	must(t, err)
 	chain.Commit()
+	for _, pair := range []string{"ETH-USD", "EUR-USD"} {
+		_, err = bind.NewBoundContract(address, compiled.ABI, nil, chain.Client(), nil).Transact(from, "addFeed", pair, uint8(8))
+		must(t, err)
+		chain.Commit()
+	}
 	contract, err = contracts.Open(t.Context(), chain.Client(), address)
 	must(t, err)
 	inBackground(t, func(ctx context.Context) {

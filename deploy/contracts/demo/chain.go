@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/accounts/abi/bind/v2"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -85,7 +86,7 @@ func awaitNetwork(ctx context.Context, nodeURL string) (network, error) {
 	return n, nil
 }
 
-// deploy deploys a GossipPrice for the network and waits until it is mined.
+// deploy deploys a GossipPrice for the network, and sends the call that adds the pair's feed.
 func deploy(ctx context.Context, chain simulated.Client, n network) error {
 	var signers []common.Address
 	for _, member := range n.Members {
@@ -102,6 +103,12 @@ func deploy(ctx context.Context, chain simulated.Client, n network) error {
 	}
 	if _, err := bind.WaitDeployed(ctx, chain, tx.Hash()); err != nil {
 		return fmt.Errorf("wait for the deployment: %w", err)
+	}
+	if data, err = contracts.Encode("addFeed", pair, uint8(8)); err == nil {
+		_, err = bind.NewBoundContract(contractAddress(), abi.ABI{}, chain, chain, chain).RawTransact(owner(), data)
+	}
+	if err != nil {
+		return fmt.Errorf("add the feed: %w", err)
 	}
 	return nil
 }

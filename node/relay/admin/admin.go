@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/internal/devkeys"
 )
 
@@ -31,9 +32,12 @@ const (
 // Network is a contract's desired configuration. Name, Round and MaxAge are zero if unspecified.
 type Network struct {
 	contracts.Goal
-	Name           string
-	IsMaxAgeChosen bool   // MaxAge is from --max-age, and not the default
-	Feeds          []Feed // the linked feeds that the contract must have
+	Name            string
+	IsMaxAgeChosen  bool // MaxAge is from --max-age, and not the default
+	IsRosterCurrent bool // trust the roster even if it never had the contract's signers
+	// LatestPrice returns the price that the nodes last signed, or zero if that is unknown.
+	LatestPrice func(price.Pair) price.Price
+	Feeds       []Feed // the feeds that the contract must have
 }
 
 // DefaultMaxAge returns the longest gap between two prices of a pair, plus a margin for delivery. It returns

@@ -2,9 +2,10 @@ package admin
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -55,15 +56,16 @@ func encodeCalls(calls ...contracts.Call) ([]Call, error) {
 	return printed, nil
 }
 
-// pairCall encodes a call that is due at once, and whose arguments are a pair and any numbers.
-func pairCall(function string, pair price.Pair, numbers ...uint8) (Call, error) {
-	arguments, text := []any{string(pair)}, strconv.Quote(string(pair))
-	for _, number := range numbers {
-		arguments = append(arguments, number)
-		text += fmt.Sprint(", ", number)
+// pairCall encodes a call that is due at once.
+func pairCall(function string, pairs []price.Pair, arguments ...any) (Call, error) {
+	text, _ := json.Marshal(arguments) // never fails for strings and numbers
+	call := Call{Function: function, Text: fmt.Sprintf("%s(%s)", function, text[1:len(text)-1]), When: "at once"}
+	if call.Text = strings.ReplaceAll(call.Text, ",", ", "); len(pairs) == 1 {
+		call.Pair = pairs[0]
 	}
-	data, err := contracts.Encode(function, arguments...)
-	return Call{Function: function, Pair: pair, Text: function + "(" + text + ")", Data: data, When: "at once"}, err
+	var err error
+	call.Data, err = contracts.Encode(function, arguments...)
+	return call, err
 }
 
 // SendableData returns the calldata that a script can safely send right away. It stops at the first call that

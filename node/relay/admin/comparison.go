@@ -1,12 +1,21 @@
 package admin
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+const (
+	outdatedRoster = "this roster may be outdated, because the contract has a set of signers that it never had; " +
+		"a call could restore a stolen key"
+	confirmRoster = "have the operators confirm this roster, and then pass --roster-is-current"
 )
 
 // Comparison is the result of contract check, as printed by --json. Its slices are never nil.
@@ -18,6 +27,7 @@ type Comparison struct {
 	MaxAge      int64           `json:"max_age_seconds"`
 	Terms       []Term          `json:"terms"`
 	Pairs       []Pair          `json:"pairs"`
+	WithoutFeed []price.Pair    `json:"without_feed"`
 	Differences []string        `json:"differences"`
 	Warnings    []string        `json:"warnings"`
 	Calls       []Call          `json:"calls"`
@@ -31,8 +41,8 @@ type Term struct {
 }
 
 // Compare returns how a contract differs from the network, and the calls that fix it. A zero owner skips the ownership
-// check. Unless trustRoster is set, it withholds the calls of a roster that may be outdated.
-func (n Network) Compare(state State, owner signing.Address, trustRoster bool, now time.Time) (*Comparison, error) {
+// check. It withholds the calls of a roster that may be outdated.
+func (n Network) Compare(ctx context.Context, state State, owner signing.Address, now time.Time) (*Comparison, error) {
 	c := &Comparison{
 		Contract:    state.Address,
 		Network:     state.Network,
@@ -40,6 +50,7 @@ func (n Network) Compare(state State, owner signing.Address, trustRoster bool, n
 		MaxAge:      int64(state.MaxAge / time.Second),
 		Guardian:    state.Guardian,
 		Pairs:       []Pair{},
+		WithoutFeed: []price.Pair{},
 		Differences: []string{},
 		Warnings:    []string{},
 		Calls:       []Call{},
@@ -55,19 +66,30 @@ func (n Network) Compare(state State, owner signing.Address, trustRoster bool, n
 	if err := c.compare(state, n, owner, now); err != nil {
 		return nil, err
 	}
-	hasOwner := state.Owner != signing.Address{}
-	if len(c.Calls) > 0 && hasOwner && !trustRoster && state.HasUnknownSigners(n.Roster, now) {
+	if len(c.Calls) > 0 && n.mayBeOutdated(state, now) {
 		c.withholdCalls()
 	}
-	c.describePairs(state)
-	if err := c.compareFeeds(state, n.Feeds); err != nil {
-		return nil, err
+	c.dropRejectedCalls(ctx, state)
+	c.describePairs(state, now)
+	return c, c.compareFeeds(state, n)
+}
+
+// mayBeOutdated reports whether the contract has a set of signers that the roster never had.
+func (n Network) mayBeOutdated(state State, now time.Time) bool {
+	return !n.IsRosterCurrent && state.HasUnknownSigners(n.Roster, now)
+}
+
+// dropRejectedCalls drops the first call that is due but would revert, and the later ones, which depend on it. A call
+// can need an earlier one to make room for its term.
+func (c *Comparison) dropRejectedCalls(ctx context.Context, state State) {
+	for i, call := range c.Calls {
+		err := state.simulate(ctx, call)
+		if mustWait := i > 0 || !call.After.IsZero(); err != nil && (!mustWait || !errors.Is(err, contracts.Refusal("BadSettings"))) {
+			c.addDifference("%v", err)
+			c.Calls = c.Calls[:i]
+			return
+		}
 	}
-	if len(c.Calls) > 0 && !hasOwner {
-		c.addDifference("the contract has no owner and cannot be reconfigured; deploy a new contract")
-		c.Calls = []Call{}
-	}
-	return c, nil
 }
 
 // CheckName returns an error if the contract belongs to another network.
@@ -90,14 +112,18 @@ func (c *Comparison) compare(state State, network Network, owner signing.Address
 		if owner == (signing.Address{}) { // the transfer may be intended
 			list = &c.Warnings
 		}
-		*list = append(*list, fmt.Sprintf("%s is the pending owner and can take over at any time; "+
-			"to cancel that, the owner must call transferOwnership with the zero address", state.Pending))
+		*list = append(*list, state.describePending())
 	}
 	c.warn(state, network, now)
 	plan := c.plan(state, network, now)
 	c.Differences = append(c.Differences, plan.Differences...)
 	c.Calls, err = encodeCalls(plan.Calls...)
 	return err
+}
+
+func (s *State) describePending() string {
+	return fmt.Sprintf("%s is the pending owner and can take over at any time; "+
+		"to cancel that, the owner must call transferOwnership with the zero address", s.Pending)
 }
 
 // plan returns the differences and the calls that fix them. The owner may have chosen the contract's maxAge, so
@@ -146,10 +172,8 @@ func (c *Comparison) planLongMaxAge(rosterOnly, lowering contracts.Plan, standar
 // withholdCalls keeps all calls out of --data, because the roster may be outdated. Only the operators can tell, since
 // a current roster looks the same after 'org change --cancel', or if a stolen key's line was replaced by hand.
 func (c *Comparison) withholdCalls() {
-	c.Warnings = append(c.Warnings, "this roster may be outdated, because the contract has a set of signers "+
-		"that it never had; a call could restore a stolen key")
-	c.Calls[0].Warning = strings.TrimSuffix(
-		"have the operators confirm this roster, and then pass --roster-is-current; "+c.Calls[0].Warning, "; ")
+	c.Warnings = append(c.Warnings, outdatedRoster)
+	c.Calls[0].Warning = strings.TrimSuffix(confirmRoster+"; "+c.Calls[0].Warning, "; ")
 }
 
 func (c *Comparison) addDifference(format string, args ...any) {

@@ -1,30 +1,32 @@
 package admin
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
 const (
-	// USDDecimals is the default for a feed that is quoted in USD, as with Chainlink. Other feeds have no default,
-	// because it could round a small price heavily.
-	USDDecimals = 8
+	// usdDecimals is the default for a feed that is quoted in USD, as with Chainlink.
+	usdDecimals = 8
 	// MaxDecimals is the precision of prices in GossipPrice, and therefore the most that a feed can offer.
 	MaxDecimals = 18
 
 	allPairs = "all"
 )
 
-// Feed is a linked feed that a contract must have.
+// Feed is a feed that a contract must have.
 type Feed struct {
 	Pair     price.Pair
 	Decimals *int // if nil, any existing feed will do
@@ -89,50 +91,80 @@ func (n Network) Query(signed []price.Pair) Query {
 	return query
 }
 
-// compareFeeds adds a difference and a call for each feed that the contract is missing.
-func (c *Comparison) compareFeeds(state State, feeds []Feed) error {
-	if len(feeds) == 0 {
-		return nil
-	}
-	if state.PairsErr != nil {
+// compareFeeds adds a difference for each feed that the contract is missing, and a call if it can still be added.
+func (c *Comparison) compareFeeds(state State, n Network) error {
+	if len(n.Feeds) > 0 && state.PairsErr != nil {
 		return state.PairsErr
 	}
-	if !state.CanPause {
-		c.addDifference("the contract is from an earlier release, and can't link feeds; " +
-			"deploy a new contract, or deploy unlinked feeds with 'contract feed'")
-		return nil
-	}
-	for _, feed := range feeds {
-		if err := c.compareFeed(state, feed); err != nil {
+	for _, feed := range n.Feeds {
+		if state.Pairs[feed.Pair].Feed != (signing.Address{}) {
+			if actual := state.Decimals[feed.Pair]; feed.Decimals != nil && *feed.Decimals != actual {
+				c.addDifference("the feed of %s has %d decimals instead of %d, and that can't change; "+
+					"'contract feed' deploys a view of it with other decimals", feed.Pair, actual, *feed.Decimals)
+			}
+			continue
+		}
+		decimals, err := n.chooseDecimals(state, feed)
+		if err != nil {
+			return fmt.Errorf("%w; list it as %s:18, or with the decimals that its consumer expects", err, feed.Pair)
+		}
+		call, err := pairCall("addFeed", []price.Pair{feed.Pair}, feed.Pair, decimals)
+		if err != nil {
 			return err
 		}
+		c.addDifference("%s has no feed", feed.Pair)
+		// The roster's calls are more urgent, but one that must wait is no reason to hold up a feed.
+		c.Calls = slices.Insert(c.Calls, len(SendableData(c.Calls)), call)
 	}
 	return nil
 }
 
-func (c *Comparison) compareFeed(state State, feed Feed) error {
-	existing := state.Pairs[feed.Pair].Feed
-	exists := existing != signing.Address{}
-	if exists && (feed.Decimals == nil || *feed.Decimals == state.Decimals[feed.Pair]) {
-		return nil
+// chooseDecimals returns the decimals of a new feed, or an error if they could round its price heavily. It never picks
+// an unusual number, because lenders such as Aave assume 8 without asking the feed.
+func (n Network) chooseDecimals(state State, feed Feed) (uint8, error) {
+	decimals, leastAnswer := usdDecimals, int64(100_000) // leaves room for the price to fall by 99%
+	if feed.Decimals != nil {
+		decimals, leastAnswer = *feed.Decimals, 100
+	} else if feed.Pair.Quote() != "USD" {
+		return 0, global.Usagef("%s isn't quoted in USD, so its feed has no default decimals", feed.Pair)
 	}
-	if feed.Decimals == nil && feed.Pair.Quote() != "USD" {
-		return fmt.Errorf("%w: %s isn't quoted in USD, so its feed has no default decimals; "+
-			"list it as %[2]s:18, or with the decimals that its consumer expects", global.ErrUsage, feed.Pair)
+	latest := state.Describe(feed.Pair, time.Time{}).Price
+	if latest.IsZero() {
+		latest = n.LatestPrice(feed.Pair)
 	}
-	decimals := *cmp.Or(feed.Decimals, new(USDDecimals))
-	call, err := pairCall("addFeed", feed.Pair, uint8(decimals))
-	if err != nil {
-		return err
+	word := latest.Word()
+	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(MaxDecimals-decimals)), nil)
+	isCoarse := new(big.Int).SetBytes(word[:]).Cmp(unit.Mul(unit, big.NewInt(leastAnswer))) < 0
+	switch {
+	case latest.IsZero() && feed.Decimals == nil && feed.Pair != "ETH-USD" && feed.Pair != "BTC-USD":
+		return 0, global.Usagef("8 decimals may be too few for %s, and the node at --url has no price to tell", feed.Pair)
+	case !latest.IsZero() && isCoarse && decimals < MaxDecimals:
+		return 0, global.Usagef("%d decimals are too few for %s at %s", decimals, feed.Pair, latest)
 	}
-	if exists {
-		c.addDifference("the feed of %s has %d decimals instead of %d", feed.Pair, state.Decimals[feed.Pair], decimals)
-		call.Warning = fmt.Sprintf("this call unlinks the feed %s, which then costs three times as much to read", existing)
-		c.Calls = append(c.Calls, call)
-		return nil
+	return uint8(decimals), nil
+}
+
+// View is the creation transaction for a PriceFeed, with its constructor arguments decoded.
+type View struct {
+	Creation
+	GossipPrice signing.Address `json:"gossip_price"`
+	Pair        price.Pair      `json:"pair"`
+	Decimals    uint8           `json:"decimals"`
+}
+
+// NewView returns the transaction that creates a PriceFeed, or an error if it would revert. If the contract wasn't
+// read, state has only an Address.
+func (n Network) NewView(ctx context.Context, state State, feed Feed) (v View, err error) {
+	if state.deployed != nil && state.Pairs[feed.Pair].Feed == (signing.Address{}) {
+		return v, fmt.Errorf("%s has no feed; check its spelling, or have the owner add one with 'contract check --feeds-for'",
+			feed.Pair)
 	}
-	c.addDifference("%s has no linked feed", feed.Pair)
-	// The roster's calls are more urgent, but one that must wait is no reason to hold up a feed.
-	c.Calls = slices.Insert(c.Calls, len(SendableData(c.Calls)), call)
-	return nil
+	v = View{GossipPrice: state.Address, Pair: feed.Pair}
+	if v.Decimals, err = n.chooseDecimals(state, feed); err != nil {
+		return v, fmt.Errorf("%w; pass --decimals 18, or what the feed's consumer expects", err)
+	}
+	if v.Creation, err = NewCreation("PriceFeed", v.GossipPrice, v.Pair, v.Decimals); err != nil || state.deployed == nil {
+		return v, err
+	}
+	return v, contracts.PlainError(state.deployed.Simulate(ctx, state.Owner, nil, v.Data), state.rpc)
 }

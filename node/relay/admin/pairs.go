@@ -3,19 +3,37 @@ package admin
 import (
 	"fmt"
 	"maps"
+	"math/big"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/internal/devkeys"
 )
 
-// Pair is the --json representation of a pair that has a linked feed or is paused.
+// Pair is the --json representation of a pair's state in a contract.
 type Pair struct {
 	Pair   price.Pair      `json:"pair"`
 	Feed   signing.Address `json:"feed,omitzero"`
 	Paused bool            `json:"paused"`
+	Price  price.Price     `json:"price,omitzero"` // the newest that the contract stores, even while paused
+	Round  time.Time       `json:"round_time,omitzero"`
+	Age    *int64          `json:"age_seconds,omitempty"` // since the price was observed
+}
+
+// Describe returns what the contract has for a pair.
+func (s *State) Describe(pair price.Pair, now time.Time) Pair {
+	stored := s.Pairs[pair]
+	p := Pair{Pair: pair, Feed: stored.Feed, Paused: stored.Paused}
+	if stored.Price != nil {
+		p.Price, _ = price.Parse(new(big.Rat).SetFrac(stored.Price, big.NewInt(params.Ether)).FloatString(MaxDecimals))
+		p.Round, p.Age = stored.Round, new(int64(max(now.Sub(stored.ObservedAt), 0)/time.Second))
+	}
+	return p
 }
 
 // CheckSigned returns an error unless pair is one of the signed pairs. A contract accepts any name, so nothing else
@@ -27,15 +45,20 @@ func CheckSigned(pair price.Pair, signed []price.Pair) error {
 	return fmt.Errorf("the network doesn't sign %s; its GP_PAIRS has %.300s", pair, strings.Trim(fmt.Sprint(signed), "[]"))
 }
 
-// describePairs lists the pairs with a feed or a pause, and warns of what leaves consumers without a price.
-func (c *Comparison) describePairs(state State) {
-	if state.PairsErr != nil {
+// describePairs lists the pairs that the contract knows, and warns of what leaves consumers without a price.
+func (c *Comparison) describePairs(state State, now time.Time) {
+	if IsWrongAddress(state.PairsErr) {
+		c.addDifference("%v", state.PairsErr)
+	} else if state.PairsErr != nil {
 		c.Warnings = append(c.Warnings, fmt.Sprintf("the feeds and pauses were not checked: %v", state.PairsErr))
 	}
 	for _, pair := range slices.Sorted(maps.Keys(state.Pairs)) {
 		stored := state.Pairs[pair]
-		if stored.Paused || stored.Feed != (signing.Address{}) {
-			c.Pairs = append(c.Pairs, Pair{pair, stored.Feed, stored.Paused})
+		if state.Knows(pair) {
+			c.Pairs = append(c.Pairs, state.Describe(pair, now))
+		}
+		if stored.Feed == (signing.Address{}) {
+			c.WithoutFeed = append(c.WithoutFeed, pair)
 		}
 		if stored.Paused {
 			c.Warnings = append(c.Warnings, fmt.Sprintf(

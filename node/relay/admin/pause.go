@@ -2,14 +2,15 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"math/big"
+	"slices"
 	"time"
 
-	"github.com/ethereum/go-ethereum/params"
-
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -17,43 +18,86 @@ import (
 type Pause struct {
 	Call
 	Senders  []signing.Address `json:"senders"`        // who may send the call; empty if the contract wasn't read
-	Price    price.Price       `json:"price,omitzero"` // the newest that the contract stores, even while paused
+	Price    price.Price       `json:"price,omitzero"` // Price and Round are those of Pairs[0]
 	Round    time.Time         `json:"round_time,omitzero"`
+	Pairs    []Pair            `json:"pairs"` // for resume, with the prices that consumers will get
 	Warnings []string          `json:"warnings"`
 }
 
-// UncheckedPause returns the call of the function "pause" or "resume" for a contract that couldn't be read, because a
-// pause is urgent.
-func UncheckedPause(function string, pair price.Pair, readErr error) (Pause, error) {
-	call, err := pairCall(function, pair)
-	warning := fmt.Sprintf("the contract was not checked (%v), so confirm the result with 'contract check'", readErr)
-	return Pause{Call: call, Senders: []signing.Address{}, Warnings: []string{warning}}, err
+func newPause(call Call, pairs []Pair) Pause {
+	first := pairs[0]
+	return Pause{Call: call, Senders: []signing.Address{}, Price: first.Price, Round: first.Round, Pairs: pairs, Warnings: []string{}}
 }
 
-// Pause returns the call of the function "pause" or "resume", or an error if that would revert.
-func (n Network) Pause(function string, pair price.Pair, state State) (Pause, error) {
-	call, err := pairCall(function, pair)
-	p := Pause{Call: call, Warnings: []string{}}
-	if err := cmp.Or(err, n.CheckName(state)); err != nil {
+// Pause returns the call that pauses the pairs, or an error if it would revert. A pause is urgent, so it returns the
+// call even if readErr says that the contract couldn't be read.
+func (n Network) Pause(ctx context.Context, pairs []price.Pair, state State, readErr error) (Pause, error) {
+	call, err := pairCall("pause", pairs, pairs[0])
+	if len(pairs) > 1 {
+		call, err = pairCall("pauseMany", pairs, pairs)
+	}
+	var described []Pair
+	for _, pair := range pairs {
+		described = append(described, state.Describe(pair, time.Now()))
+	}
+	p := newPause(call, described)
+	if readErr != nil {
+		p.Warnings = append(p.Warnings,
+			fmt.Sprintf("the contract was not checked (%v), so confirm the result with 'contract check'", readErr))
+	}
+	if err != nil || state.deployed == nil {
 		return p, err
 	}
-	stored := state.Pairs[pair]
-	switch {
-	case !state.CanPause:
-		return p, errors.New("the contract is from an earlier release, and can't pause a pair; " +
-			"to clear a wrong price, see 'contract revoke --help'")
-	case function == "resume" && !stored.Paused:
-		return p, fmt.Errorf("%s is not paused", pair)
-	case function == "pause" && stored.Paused:
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%s is already paused", pair))
+	for _, pair := range described {
+		if pair.Paused {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is already paused", pair.Pair))
+		}
 	}
-	if function == "pause" && state.Guardian != (signing.Address{}) {
+	if state.Guardian != (signing.Address{}) {
 		p.Senders = append(p.Senders, state.Guardian)
 	}
 	p.Senders = append(p.Senders, state.Owner)
-	if stored.Price != nil {
-		p.Round = stored.Round
-		p.Price, err = price.Parse(new(big.Rat).SetFrac(stored.Price, big.NewInt(params.Ether)).FloatString(MaxDecimals))
+	return p, cmp.Or(n.CheckName(state), state.simulate(ctx, call))
+}
+
+// Resume returns the call that ends the pairs' pause, or an error if it would revert. The wrong rounds start from
+// wrongFrom through wrongUntil, in Unix seconds. Both are 0 if no round was wrong.
+func (n Network) Resume(
+	ctx context.Context, pairs []price.Pair, averages map[price.Pair]price.Average, state State, wrongFrom, wrongUntil uint32,
+) (Pause, error) {
+	cutoff := func(pair price.Pair) time.Time { // after the call
+		if named := time.Unix(int64(wrongUntil), 0); slices.Contains(pairs, pair) && named.After(state.Pairs[pair].Cutoff) {
+			return named
+		}
+		return state.Pairs[pair].Cutoff
+	}
+	var described []Pair
+	for _, pair := range pairs {
+		visible := state.Describe(pair, time.Now())
+		if !visible.Paused {
+			return Pause{}, fmt.Errorf("%s is not paused", pair)
+		}
+		last := cutoff(averages[pair].Of)
+		if end := last.Add(averages[pair].Window); last.Unix() > 0 && last.Before(time.Now()) && cutoff(pair).Before(end) {
+			return Pause{}, fmt.Errorf("%s averages wrong prices of %s until %s; after that, resume it with --wrong-until %[3]s",
+				pair, averages[pair].Of, global.RFC3339(end))
+		}
+		if visible.Round.Unix() <= int64(wrongUntil) {
+			visible = Pair{Pair: pair, Feed: visible.Feed, Paused: true}
+		}
+		described = append(described, visible)
+	}
+	ctx, cancel := context.WithTimeout(ctx, chainTimeout)
+	defer cancel()
+	pauses, readErr := state.deployed.Pauses(ctx)
+	call, err := pairCall("resume", pairs, pairs, wrongFrom, wrongUntil, pauses)
+	if err := cmp.Or(n.CheckName(state), contracts.PlainError(readErr, state.rpc), err); err != nil {
+		return Pause{}, err
+	}
+	p := newPause(call, described)
+	p.Senders = append(p.Senders, state.Owner)
+	if err = state.simulate(ctx, call); errors.Is(err, contracts.Refusal("BadSettings")) {
+		err = errors.New("--wrong-until is after the chain's latest block; pass the start of the last wrong round")
 	}
 	return p, err
 }

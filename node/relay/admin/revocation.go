@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -18,6 +19,7 @@ import (
 type Revocation struct {
 	Call
 	Stolen         []signing.Address `json:"stolen"`
+	Banned         []signing.Address `json:"banned"` // empty if the contract wasn't read
 	QuorumIsStolen bool              `json:"quorum_is_stolen"`
 	Warnings       []string          `json:"warnings"`
 }
@@ -25,16 +27,15 @@ type Revocation struct {
 // Incident is the reason for a revocation.
 type Incident struct {
 	Stolen     []signing.Address // not nil
-	WrongPrice bool              // the network has signed a wrong price
 	KeepPrices bool              // the stored prices are to stay, which is safe only if Stolen is no quorum
-	MaxAgeErr  error             // why the contract's maxAge could not be read, if so
+	ReadErr    error             // why the contract could not be read, if so
 }
 
 // FindStolen resolves names or addresses to a sorted list of addresses. Each must be in the roster, so that a
 // typo can't leave a stolen key in the contract.
 func FindStolen(members *roster.Roster, names []string) (stolen []signing.Address, err error) {
 	if len(names) == 0 {
-		return nil, errors.New("list the names or addresses of the stolen keys, or pass --wrong-price alone")
+		return nil, errors.New("list the names or addresses of the stolen keys")
 	}
 	for _, name := range names {
 		key, err := findKey(members, input.Trim(name))
@@ -68,10 +69,20 @@ func findKey(members *roster.Roster, name string) (signing.Address, error) {
 	return signing.Address{}, fmt.Errorf("the name %.80q is ambiguous; use one of these addresses: %v", name, found)
 }
 
-// Revoke returns the call that removes the stolen keys from the contract.
-func (n Network) Revoke(incident Incident, now time.Time) (Revocation, error) {
-	all := n.Periods(now)
-	periods, err := periodsWithout(incident.Stolen, all)
+// Revoke returns the call that removes the stolen keys from the contract. It fails where Compare would withhold a call.
+func (n Network) Revoke(ctx context.Context, incident Incident, state State, now time.Time) (Revocation, error) {
+	all, excluded := n.Periods(now), incident.Stolen
+	if incident.ReadErr == nil {
+		if err := n.CheckName(state); err != nil {
+			return Revocation{}, err
+		}
+		if n.mayBeOutdated(state, now) {
+			return Revocation{}, errors.New(outdatedRoster + "; " + confirmRoster)
+		}
+		leaving := all[0].Without(all[len(all)-1].Term) // an earlier revocation may have removed some ahead of time
+		excluded = slices.Concat(excluded, roster.Term{Members: leaving}.Without(state.At(now)))
+	}
+	periods, err := periodsWithout(excluded, all)
 	if err != nil {
 		return Revocation{}, err
 	}
@@ -87,21 +98,38 @@ func (n Network) Revoke(incident Incident, now time.Time) (Revocation, error) {
 	if err != nil {
 		return Revocation{}, err
 	}
-	warnings := append([]string{}, n.KeyWarnings(signing.Address{}, now)...)
+	warnings := append([]string{}, n.KeyWarnings(state.Owner, now)...)
 	warnings = append(warnings, n.periodWarnings(periods, now)...)
 	if len(periods) < len(all) {
 		warnings = append(warnings, "stop the nodes that use the stolen keys first, or they keep signing until "+
 			global.RFC3339(periods[0].From)+", and the contract rejects those prices")
 	}
-	r := Revocation{Call: calls[0], Stolen: incident.Stolen, QuorumIsStolen: isQuorum, Warnings: warnings}
-	if incident.MaxAgeErr != nil {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("cannot read the contract's maxAge (%v), so the call sets "+
-			"the default of %d s; if the owner chose another value, pass it as --max-age", incident.MaxAgeErr, r.MaxAge))
+	r := Revocation{Call: calls[0], Stolen: incident.Stolen, Banned: []signing.Address{}, QuorumIsStolen: isQuorum, Warnings: warnings}
+	if incident.ReadErr != nil {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the contract was not checked (%v), so make sure that it is this "+
+			"network's and that the roster is current; if its maxAge isn't %d s, pass --max-age", incident.ReadErr, r.MaxAge))
+		return r, nil
 	}
-	if incident.WrongPrice {
-		r.adaptToWrongPrice(n.Roster)
+	r.describeBans(state, call.Term, now)
+	return r, state.simulate(ctx, r.Call)
+}
+
+// describeBans lists the keys that the call bans, and warns of what could bring a stolen key back.
+func (r *Revocation) describeBans(state State, kept roster.Term, now time.Time) {
+	for _, term := range state.Terms {
+		if r.Function == "revoke" && !term.From.After(now) {
+			r.Banned = append(r.Banned, term.Without(kept)...)
+		}
 	}
-	return r, nil
+	slices.SortFunc(r.Banned, signing.Address.Compare)
+	r.Banned = slices.Compact(r.Banned)
+	if spared := (roster.Term{Members: r.Stolen}).Without(roster.Term{Members: r.Banned}); len(spared) > 0 {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the call doesn't ban every stolen key, so an older call could "+
+			"restore one; after it, send ban(address[]) with %s", strings.ReplaceAll(fmt.Sprint(spared), " ", ",")))
+	}
+	if state.Pending != (signing.Address{}) {
+		r.Warnings = append(r.Warnings, state.describePending())
+	}
 }
 
 // periodsWithout skips leading periods until no stolen key is a current or future member, and returns the rest.
@@ -127,21 +155,4 @@ func wasEverQuorum(keys []signing.Address, members *roster.Roster) bool {
 
 func membersAmong(keys []signing.Address, term roster.Term) []signing.Address {
 	return slices.DeleteFunc(slices.Clone(keys), func(key signing.Address) bool { return !term.Has(key) })
-}
-
-// adaptToWrongPrice delays the call until the wrong price has expired. Its signers stay in the contract, so its
-// report remains valid for the maxAge that the call sets.
-func (r *Revocation) adaptToWrongPrice(members *roster.Roster) {
-	if !r.QuorumIsStolen { // a thief who can forge prices leaves no time to wait
-		r.When = fmt.Sprintf("once the pair has been stopped for more than %d s", r.MaxAge)
-		r.Warnings = append(r.Warnings,
-			"if you send the call earlier, or raise maxAge soon after, anyone can push the wrong price back")
-	}
-	periods := members.Periods()
-	for _, key := range r.Signers {
-		if !periods[len(periods)-1].Has(key) {
-			r.Warnings = append(r.Warnings, fmt.Sprintf(
-				"the call includes %s, which the roster later removes; if that key was stolen, add --stolen", key))
-		}
-	}
 }

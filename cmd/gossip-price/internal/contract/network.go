@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -14,7 +15,6 @@ import (
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/org"
 	"github.com/gossip-price/gossip-price/node/relay/admin"
 )
@@ -36,6 +36,7 @@ type networkFlags struct {
 	round     time.Duration
 	heartbeat time.Duration
 	maxAge    time.Duration
+	isCurrent bool
 
 	set *pflag.FlagSet
 }
@@ -52,18 +53,28 @@ func (n *networkFlags) register(f *pflag.FlagSet) {
 			"(default: its current maxAge if known, or else the interval or heartbeat, plus 1m)")
 }
 
+// registerTarget adds the flags of a command that compares the roster with a contract.
+func (n *networkFlags) registerTarget(f *pflag.FlagSet) {
+	n.register(f)
+	targetFlags(f)
+	f.BoolVar(&n.isCurrent, "roster-is-current", false, "trust the roster even if it never had the contract's signers")
+}
+
 // read loads the network from source (an org directory, a roster file or an address list) and applies the flags.
 func (n *networkFlags) read(source string, now time.Time) (admin.Network, error) {
 	network, err := n.readSource(source, now)
 	if err != nil {
 		return admin.Network{}, fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
+	_, err = os.Stat(source)
+	isList := err != nil // a list of addresses has no history, so it never explains the signers that it replaces
 	round := cmp.Or(n.round, network.Round)
 	maxAge := cmp.Or(n.maxAge, admin.DefaultMaxAge(round, cmp.Or(n.heartbeat, network.Heartbeat)))
 	return admin.Network{
-		Goal:           contracts.Goal{Roster: network.Roster, Round: round, MaxAge: maxAge},
-		Name:           cmp.Or(n.name, network.Name),
-		IsMaxAgeChosen: n.maxAge != 0,
+		Goal:            contracts.Goal{Roster: network.Roster, Round: round, MaxAge: maxAge},
+		Name:            cmp.Or(n.name, network.Name),
+		IsMaxAgeChosen:  n.maxAge != 0,
+		IsRosterCurrent: n.isCurrent || isList,
 	}, nil
 }
 
@@ -93,18 +104,26 @@ func (n *networkFlags) readSource(source string, now time.Time) (org.Network, er
 	return org.Network{Roster: members}, members.Check(now)
 }
 
-// signedPairs returns the GP_PAIRS of source if that is a directory, and otherwise that of the environment.
-func signedPairs(source string) ([]price.Pair, error) {
-	list := os.Getenv("GP_PAIRS")
+// readConfig returns the settings that say which pairs the network signs, and how. They come from source if that is a
+// directory, and otherwise from the environment, which also supplies what a directory may leave to each node.
+func readConfig(source string) (cfg config.Config, err error) {
+	local := append(config.Tagged("pricing"), "GP_FEEDS")
+	settings := map[string]string{"GP_PAIRS": os.Getenv("GP_PAIRS")}
 	if isDir(source) {
-		settings, err := org.ReadSettings(source)
-		if err != nil {
-			return nil, err
+		if settings, err = org.ReadSettings(source, local...); err != nil {
+			return cfg, fmt.Errorf("%w: %w", global.ErrUsage, err)
 		}
-		list = settings["GP_PAIRS"]
+		if file := settings["GP_FEEDS"]; file != "" && !filepath.IsAbs(file) {
+			settings["GP_FEEDS"] = filepath.Join(source, file)
+		}
 	}
-	cfg, err := config.Parse(map[string]string{"GP_PAIRS": list})
-	return cfg.Pairs, err
+	for _, name := range local {
+		settings[name] = cmp.Or(settings[name], os.Getenv(name))
+	}
+	if cfg, err = config.Parse(settings); err != nil {
+		return cfg, fmt.Errorf("%w: %w", global.ErrUsage, err)
+	}
+	return cfg, nil
 }
 
 func isDir(path string) bool {

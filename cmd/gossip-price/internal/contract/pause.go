@@ -1,139 +1,161 @@
 package contract
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/org"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/relay/admin"
 )
 
-const pauseHelp = `
+const pairsHelp = `
 
-The pair must be in GP_PAIRS, or already be stored or paused in the contract.
-GP_PAIRS comes from DIR, a directory created by 'org new', or else from the
-environment. If the contract can't be read within 5 seconds, the command still
-prints the call. See docs/guides/contracts.md for the whole procedure.` + legacyHelp
+Each pair must be in GP_PAIRS, or have a feed or a pause in the contract. The
+settings come from DIR, a directory created by 'org new', or else from the
+environment. See docs/guides/contracts.md for the whole procedure.` + legacyHelp
 
-// pauseFlags holds the flags of contract pause and contract resume.
-type pauseFlags struct {
-	pair price.Pair
+// pairFlags holds the flags that contract pause and contract resume share.
+type pairFlags struct {
+	list string
 	json bool
 
 	set *pflag.FlagSet
 }
 
-func pauseCommand(env *cli.Env) *cobra.Command {
-	return withPauseFlags(env, &cobra.Command{
-		Use:   "pause [DIR] --pair PAIR",
-		Short: "Print the call that pauses one pair",
-		Long: `Print the calldata for pause, which immediately hides one pair's prices from
-consumers, until the owner resumes it. The guardian or the owner can send it.
-Other pairs aren't affected, and relays keep pushing.` + pauseHelp,
-		Example: `  data=$(gossip-price contract pause acme --pair ETH-USD) &&
-    cast send CONTRACT $data --ledger`,
-	})
-}
-
-func resumeCommand(env *cli.Env) *cobra.Command {
-	return withPauseFlags(env, &cobra.Command{
-		Use:   "resume [DIR] --pair PAIR",
-		Short: "Print the call that ends a pair's pause",
-		Long: `Print the calldata for resume, which only the owner can send. The call clears
-the pair's prices, and consumers get the first one that is observed after it.
-The command shows the contract's newest price, so check that it has recovered.` + pauseHelp,
-		Example: `  data=$(gossip-price contract resume acme --pair ETH-USD)
-  # If the price that it shows is right
-  cast send CONTRACT ${data:?} --ledger`,
-	})
-}
-
-// withPauseFlags completes a command whose name is that of the contract's function.
-func withPauseFlags(env *cli.Env, c *cobra.Command) *cobra.Command {
-	flags := pauseFlags{set: c.Flags()}
-	cli.PairFlag(flags.set, &flags.pair, "", "`PAIR` to "+c.Name()+", such as ETH-USD")
-	cli.RejectRepeats(flags.set, "pair")
-	targetFlags(flags.set)
-	flags.set.BoolVar(&flags.json, "json", false, "print the calldata and the pair's state as JSON")
+func (p *pairFlags) register(c *cobra.Command) {
+	p.set = c.Flags()
+	cli.TextFlag(p.set, &p.list, "pair", "comma-separated `PAIRS` to "+c.Name()+", or 'all'")
+	cli.RejectRepeats(p.set, "pair")
+	targetFlags(p.set)
+	p.set.BoolVar(&p.json, "json", false, "print the calldata and the pairs' state as JSON")
 	c.Args = cli.OptionalArg
+}
+
+func (p *pairFlags) isAll() bool { return strings.EqualFold(input.Trim(p.list), "all") }
+
+// read returns the network's settings, and the pairs that the flag names. It doesn't read the roster, because a mistake
+// in that must not delay a pause.
+func (p *pairFlags) read(dir string) (network admin.Network, cfg config.Config, pairs []price.Pair, err error) {
+	if dir != "" && !isDir(dir) {
+		return network, cfg, nil, global.Usagef("%.80q is not a directory created by 'org new'", roster.HideKeys(dir))
+	}
+	if cfg, err = readConfig(dir); err != nil {
+		return network, cfg, nil, err
+	}
+	if dir != "" {
+		network.Name, network.Round = cfg.Network, cfg.FetchPriceInterval
+	}
+	if p.isAll() && dir == "" && !cli.IsSet("GP_PAIRS") {
+		return network, cfg, nil, global.Usagef("--pair all needs the network's directory or GP_PAIRS")
+	} else if p.isAll() {
+		return network, cfg, cfg.Pairs, nil
+	}
+	for _, name := range input.List(p.list) {
+		pair, err := input.Pair(name)
+		if err != nil {
+			return network, cfg, nil, global.Usagef("--pair: %.40q: %v", name, err)
+		}
+		if !slices.Contains(pairs, pair) {
+			pairs = append(pairs, pair)
+		}
+	}
+	if len(pairs) == 0 {
+		err = global.Usagef("--pair is required, for example --pair ETH-USD")
+	}
+	return network, cfg, pairs, err
+}
+
+func pauseCommand(env *cli.Env) *cobra.Command {
+	var flags pairFlags
+	c := &cobra.Command{
+		Use:   "pause [DIR] --pair PAIRS",
+		Short: "Print the call that pauses pairs",
+		Long: `Print the call that immediately hides the prices of some pairs from consumers,
+until the owner resumes them. It includes every pair that averages one of them
+or is converted from it. The guardian or the owner can send it, and relays keep
+pushing. If the contract can't be read within 5 seconds, the command still
+prints the call.` + pairsHelp,
+		Example: `  data=$(gossip-price contract pause acme --pair ETH-USD) &&
+    cast send CONTRACT $data --ledger
+  gossip-price contract pause acme --pair all`,
+	}
+	flags.register(c)
+	only := c.Flags().Bool("only", false, "pause just the named pairs, and not those that are derived from them")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		p, err := preparePause(c.Context(), c.Name(), &flags, strings.Join(args, ""))
+		p, err := preparePause(c.Context(), &flags, strings.Join(args, ""), *only || flags.isAll())
 		if err != nil {
 			return err
 		}
-		if flags.json {
-			return writeJSON(env, p)
-		}
-		return writeData(env, explainPause(&p), p.Data)
+		return flags.write(env, &p, "Consumers get no price for these pairs from then on, until the owner resumes them. "+
+			"The stored prices are:")
 	}
 	return c
 }
 
-func preparePause(ctx context.Context, function string, flags *pauseFlags, dir string) (admin.Pause, error) {
-	if flags.pair == "" {
-		return admin.Pause{}, fmt.Errorf("%w: --pair is required, for example --pair ETH-USD", global.ErrUsage)
+func preparePause(ctx context.Context, flags *pairFlags, dir string, only bool) (admin.Pause, error) {
+	network, cfg, named, err := flags.read(dir)
+	if err != nil {
+		return admin.Pause{}, err
 	}
-	var settings map[string]string // not the roster, because a mistake in that must not delay a pause
-	if dir != "" {
-		var err error
-		if settings, err = org.ReadSettings(dir); err != nil {
-			return admin.Pause{}, fmt.Errorf("%w: %w", global.ErrUsage, err)
+	pairs, checked := named, []price.Pair(nil)
+	if !only {
+		if err := cfg.ReadFeedsWithoutSecrets(); err != nil {
+			return admin.Pause{}, fmt.Errorf("%w: %w\nTo pause without the feeds file, list every pair, and pass --only", global.ErrUsage, err)
 		}
+		pairs, checked = cfg.WithDerived(named)
 	}
-	quick, cancel := context.WithTimeout(ctx, urgentTimeout)
-	defer cancel()
-	state, readErr := readTarget(quick, flags.set, admin.Query{Pairs: []price.Pair{flags.pair}, Prices: true})
-	if ctx.Err() != nil || isMistake(readErr) {
-		return admin.Pause{}, cmp.Or(ctx.Err(), readErr)
+	state, readErr, err := readUrgently(ctx, flags.set, admin.Query{Pairs: pairs})
+	if err != nil {
+		return admin.Pause{}, err
 	}
-	if !state.Knows(flags.pair) {
-		signed, err := signedPairs(dir)
-		if err := cmp.Or(err, admin.CheckSigned(flags.pair, signed)); err != nil {
+	for _, pair := range named {
+		if err := admin.CheckSigned(pair, cfg.Pairs); err != nil && !state.Knows(pair) {
 			return admin.Pause{}, fmt.Errorf("%w: --pair: %w", global.ErrUsage, err)
 		}
 	}
-	if readErr = cmp.Or(readErr, state.PairsErr); readErr != nil {
-		return admin.UncheckedPause(function, flags.pair, readErr)
+	p, err := network.Pause(ctx, pairs, state, readErr)
+	if len(checked) > 0 {
+		p.Warnings = append(p.Warnings, "the call doesn't pause "+health.Named(checked, ", ")+
+			", because direct sources overrule the converted ones; if a price is wrong anyway, add it to --pair")
 	}
-	return admin.Network{Name: settings["GP_NETWORK"]}.Pause(function, flags.pair, state)
+	if !only && cfg.Feeds == nil && (dir == "" || len(cfg.Pairs) > len(pairs)) {
+		p.Warnings = append(p.Warnings, "no feeds file was read; if the nodes have one, pass the network's directory "+
+			"or set GP_FEEDS, or the call may miss derived pairs")
+	}
+	return p, err
 }
 
-// isMistake reports whether a failed read shows a wrong flag or address, rather than a missing or unreachable RPC. A
-// call to an address without code succeeds, so its sender would believe that the pair is paused.
-func isMistake(readErr error) bool {
-	isUnset := errors.Is(readErr, errNoRPC) || errors.Is(readErr, errNoContract)
-	return errors.Is(readErr, global.ErrUsage) && !isUnset || admin.IsWrongAddress(readErr)
-}
-
-func explainPause(p *admin.Pause) *explanation {
+// write prints a call, and the pairs' prices under a heading.
+func (p *pairFlags) write(env *cli.Env, call *admin.Pause, heading string) error {
+	if p.json {
+		return writeJSON(env, call)
+	}
 	var text explanation
-	switch len(p.Senders) {
+	switch len(call.Senders) {
 	case 0:
-		text.linef("Send %s to the GossipPrice contract.", p.Text)
+		text.linef("Send %s to the GossipPrice contract.", call.Text)
 	case 1:
-		text.linef("Send %s from the owner, %s.", p.Text, p.Senders[0])
+		text.linef("Send %s from the owner, %s.", call.Text, call.Senders[0])
 	default:
-		text.linef("Send %s from the guardian, %s, or the owner, %s.", p.Text, p.Senders[0], p.Senders[1])
+		text.linef("Send %s from the guardian, %s, or the owner, %s.", call.Text, call.Senders[0], call.Senders[1])
 	}
-	if !p.Round.IsZero() {
-		text.linef("The contract's newest %s price is %s, from %s.", p.Pair, p.Price, global.RFC3339(p.Round))
+	if len(call.Senders) > 0 {
+		text.linef("%s", heading)
+		for _, pair := range call.Pairs {
+			text.linef("  %s", describePrice(pair))
+		}
 	}
-	if p.Function == "pause" {
-		text.linef("Consumers get no %s price from then on, until the owner resumes the pair.", p.Pair)
-		text.linef("Pairs that are converted from it, or that average it, need their own pause.")
-	} else {
-		text.linef("The call clears the pair's prices. Consumers get the first price that is observed after it.")
-		text.linef("If the pair is an average, wait until the wrong prices have left its window.")
-	}
-	text.writeWarnings(p.Warnings)
-	return &text
+	text.writeWarnings(call.Warnings)
+	return writeData(env, &text, call.Data)
 }

@@ -1,0 +1,101 @@
+package contract
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/relay/admin"
+)
+
+// resumeFlags holds the flags of contract resume.
+type resumeFlags struct {
+	pairFlags
+	from, until  time.Time
+	nothingWrong bool
+}
+
+func resumeCommand(env *cli.Env) *cobra.Command {
+	var flags resumeFlags
+	c := &cobra.Command{
+		Use:   "resume [DIR] --pair PAIRS --wrong-from TIME --wrong-until TIME|--nothing-wrong",
+		Short: "Print the call that ends a pause",
+		Long: `Print the call that ends the pause of some pairs, which only the owner can send.
+Name the first and the last round whose signed price was wrong, whether or not
+it was pushed. The contract never accepts those rounds again. After a mistaken
+pause, pass --nothing-wrong, and no price is lost.
+
+The command shows the price that consumers will then get, so check it. The call
+reverts if one of the pairs is paused again before it is mined.` + pairsHelp,
+		Example: `  data=$(gossip-price contract resume acme --pair ETH-USD \
+    --wrong-from 2027-01-09T12:00:00Z --wrong-until 2027-01-09T12:20:00Z)
+  # If the price that it shows is right
+  cast send CONTRACT ${data:?} --ledger
+  gossip-price contract resume acme --pair all --nothing-wrong`,
+	}
+	flags.register(c)
+	flags.set.Var(cli.ParsedValue(&flags.from, "string", input.Time), "wrong-from", "start `TIME` of the first wrong round")
+	flags.set.Var(cli.ParsedValue(&flags.until, "string", input.Time), "wrong-until", "start `TIME` of the last wrong round")
+	flags.set.BoolVar(&flags.nothingWrong, "nothing-wrong", false, "the pause was a mistake, and every signed price was right")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		p, err := prepareResume(c.Context(), &flags, strings.Join(args, ""))
+		if err != nil {
+			return err
+		}
+		return flags.write(env, &p, "Consumers then get these prices at once, or else the next one that is pushed:")
+	}
+	return c
+}
+
+// wrongRounds returns the arguments of resume. round may be zero.
+func (f *resumeFlags) wrongRounds(round time.Duration) (from, until uint32, err error) {
+	switch {
+	case f.from.IsZero() != f.nothingWrong || f.until.IsZero() != f.nothingWrong:
+		return 0, 0, global.Usagef("name the wrong rounds with --wrong-from and --wrong-until, or else pass --nothing-wrong; " +
+			"'gossip-price prices --pair PAIR' lists the signed prices")
+	case f.nothingWrong:
+		return 0, 0, nil
+	case f.from.Unix() <= 0 || f.from.After(f.until) || f.until.After(time.Now()):
+		return 0, 0, global.Usagef("--wrong-from must not be after --wrong-until, nor that in the future; times are in UTC")
+	}
+	from = uint32(f.from.Unix())
+	return from - from%uint32(max(round/time.Second, 1)), uint32(f.until.Unix()), nil
+}
+
+func prepareResume(ctx context.Context, flags *resumeFlags, dir string) (admin.Pause, error) {
+	network, cfg, pairs, readErr := flags.read(dir)
+	from, until, err := flags.wrongRounds(network.Round)
+	if err := cmp.Or(readErr, err); err != nil {
+		return admin.Pause{}, err
+	}
+	known := slices.Compact(slices.Sorted(slices.Values(slices.Concat(pairs, cfg.Pairs))))
+	state, err := readTarget(ctx, flags.set, admin.Query{Pairs: known})
+	if err := cmp.Or(err, state.PairsErr); err != nil {
+		return admin.Pause{}, err
+	}
+	paused := slices.DeleteFunc(known, func(pair price.Pair) bool { return !state.Pairs[pair].Paused })
+	if flags.isAll() {
+		if pairs = slices.Clone(paused); len(pairs) == 0 {
+			return admin.Pause{}, errors.New("no pair is paused")
+		}
+	}
+	if err := cfg.ReadFeedsWithoutSecrets(); err != nil {
+		return admin.Pause{}, fmt.Errorf("%w: %w", global.ErrUsage, err)
+	}
+	p, err := network.Resume(ctx, pairs, cfg.Feeds.Averages(pairs), state, from, until)
+	if others := slices.DeleteFunc(paused, func(pair price.Pair) bool { return slices.Contains(pairs, pair) }); len(others) > 0 {
+		p.Warnings = append(p.Warnings, "the call doesn't resume "+health.Named(others, ", "))
+	}
+	return p, err
+}
