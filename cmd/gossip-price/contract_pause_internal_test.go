@@ -124,13 +124,13 @@ func TestContractPauseIncludesDerivedPairs(t *testing.T) {
 	dir := newOrgWithDerivedPairs(t)
 	address := chain.deploy(dir)
 	for flags, want := range map[string]string{
-		"ETH-USD":                        `pauseMany(["ETH-USD", "LST-USD", "AVG-USD"])`,
-		"LST-USD,btc/usd":                `pauseMany(["LST-USD", "BTC-USD", "AVG-USD"])`,
-		"ETH-USD --only":                 `pause("ETH-USD")`,
-		"ETH-USD,BTC-USD,ETH-USD --only": `pauseMany(["ETH-USD", "BTC-USD"])`,
-		"AVG-USD":                        `pause("AVG-USD")`,
-		"USDT-USD":                       `pause("USDT-USD")`,
-		"ALL":                            `pauseMany(["AVG-USD", "BTC-USD", "ETH-USD", "LST-USD", "USDT-USD"])`,
+		"ETH-USD":                `pauseMany(["ETH-USD", "LST-USD", "AVG-USD"])`,
+		"LST-USD,btc/usd":        `pauseMany(["BTC-USD", "LST-USD", "AVG-USD"])`,
+		"ETH-USD --only":         `pause("ETH-USD")`,
+		"ETH-USD,BTC-USD --only": `pauseMany(["BTC-USD", "ETH-USD"])`,
+		"AVG-USD":                `pause("AVG-USD")`,
+		"USDT-USD":               `pause("USDT-USD")`,
+		"ALL":                    `pauseMany(["AVG-USD", "BTC-USD", "ETH-USD", "LST-USD", "USDT-USD"])`,
 	} {
 		words := strings.Fields(flags)
 		expect(t, 0, "0x", want, "", chain.pauseArgs("pause", address, words[0], append(words[1:], dir)...)...)
@@ -160,5 +160,5 @@ func TestContractResumeKeepsAnAveragePausedForItsWindow(t *testing.T) {
 	expect(t, exitFailure, "", end, "", resume("AVG-USD", wrong)...)
 	expect(t, exitFailure, "", end, "", chain.pauseArgs("resume", address, "AVG-USD", dir, "--nothing-wrong")...)
 	chain.send(address, expect(t, 0, "0x", "", "", resume("all", wrong.Add(time.Hour))...))
-	expect(t, exitFailure, "", "no pair is paused", "", resume("all", wrong)...)
+	expect(t, exitFailure, "", "is not paused", "", resume("all", wrong)...)
 }

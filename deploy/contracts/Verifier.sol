@@ -80,8 +80,8 @@ abstract contract Verifier is IGossipPrice {
         emit Banned(key);
     }
 
-    /// @dev Bans every key of a started term that is not in `kept`, and returns whether they form a quorum in one.
-    /// `kept` must be in ascending order, like a term's signers.
+    /// @dev Bans every key of a started term that is not in `kept`, and returns whether they form a quorum in one
+    /// that can still sign. `kept` must be in ascending order, like a term's signers.
     function _banAllBut(address[] memory kept) internal returns (bool bannedQuorum) {
         Term[] memory all = terms();
         for (uint256 t = 0; t < all.length && all[t].from <= block.timestamp; t++) {
@@ -90,7 +90,7 @@ abstract contract Verifier is IGossipPrice {
                 while (next < kept.length && kept[next] < keys[i]) next++;
                 if (next < kept.length && kept[next] == keys[i]) continue;
                 _ban(keys[i]);
-                if (++banned == all[t].quorum) bannedQuorum = true;
+                if (++banned == all[t].quorum && !_hasExpired(all, t)) bannedQuorum = true;
             }
         }
     }
@@ -112,16 +112,12 @@ abstract contract Verifier is IGossipPrice {
     /// prices that it goes on to use.
     function _check(Report calldata report, bytes32[] memory ids) internal view {
         (uint256 round, uint256 observedAt) = (report.round, report.observedAt);
-        (address saved, uint256 maxAge) = (_terms, _maxAge);
         _checkNotFuture(round, observedAt);
-        if (observedAt / 1000 + maxAge < block.timestamp) revert TooOld();
-        bytes32 digest = _signedDigest(report, ids);
-        Term[] memory all = Terms.load(saved);
+        if (observedAt / 1000 + _maxAge < block.timestamp) revert TooOld();
+        Term[] memory all = terms();
         uint256 index = all.indexAt(round);
-        // A term expires maxAge after the next one starts. Otherwise its signers could keep signing an old
-        // round with a current observedAt forever.
-        if (index + 1 < all.length && all[index + 1].from + maxAge <= block.timestamp) revert TooOld();
-        all[index].checkSignatures(digest, report.signatures);
+        if (_hasExpired(all, index)) revert TooOld();
+        all[index].checkSignatures(_signedDigest(report, ids), report.signatures);
     }
 
     /// @dev Like `_check`, for a report of any age. Only the current signers count, because a retired key could sign
@@ -129,6 +125,11 @@ abstract contract Verifier is IGossipPrice {
     function _checkAnyAge(Report calldata report, bytes32[] memory ids) internal view {
         _checkNotFuture(report.round, report.observedAt);
         _currentTerm().checkSignatures(_signedDigest(report, ids), report.signatures);
+    }
+
+    /// @dev A term expires maxAge after the next starts, or it could sign an old round with a new observedAt for ever.
+    function _hasExpired(Term[] memory all, uint256 index) private view returns (bool) {
+        return index + 1 < all.length && all[index + 1].from + _maxAge <= block.timestamp;
     }
 
     function _checkNotFuture(uint256 round, uint256 observedAt) private view {

@@ -57,6 +57,9 @@ func TestContractFeedContinuesUnderSuccessor(t *testing.T) {
 	for _, feed := range c.feeds() {
 		feed.expectPrice(firstID+1, 3, second)
 	}
+	c.expect("[false]", "paused", "ETH-USD")
+	c.write(successor, "", "setPaused(bool)", common.Big1)
+	c.expect("[true]", "paused", "ETH-USD")
 }
 
 func TestContractFeedHasOneWriterAtATime(t *testing.T) {
@@ -95,7 +98,6 @@ func TestContractIsRetiredAfterHandOver(t *testing.T) {
 		"readMany":  {pairs, r},
 		"verify":    {"ETH-USD", r},
 		"status":    {pairs},
-		"paused":    {"ETH-USD"},
 		"addFeed":   {"XRP-USD", uint8(8)},
 		"pause":     {"ETH-USD"},
 		"pauseMany": {pairs},

@@ -117,6 +117,7 @@ func TestContractPausesSeveralPairsInOneCall(t *testing.T) {
 	c.expectAs(guardian, done, "pauseMany", pairs)
 	c.expectEvents("Paused ETH-USD []", "Paused XRP-USD []")
 	c.expect("[false]", "paused", "BTC-USD")
+	c.expect("[true]", "paused", "XRP-USD")
 	c.expect(done, "resume", c.resumeArgs(never, never, pairs...)...)
 	c.expectEvents("Resumed ETH-USD [0 0]", "Resumed XRP-USD [0 0]")
 	c.expect("[false]", "paused", "XRP-USD")

@@ -124,6 +124,20 @@ func TestContractRevokeBansExactlyTheSignersLeftOut(t *testing.T) {
 	}
 }
 
+// The keys that left long ago can't have forged the cleared price, so they are no reason to accept an older one.
+func TestContractRevokeIgnoresTheQuorumOfAnExpiredTerm(t *testing.T) {
+	t.Parallel()
+	for since, want := range map[time.Duration]string{maxAge - time.Second: done, maxAge: "NothingNew"} {
+		c := newOracle(t)
+		c.keys = c.spare[:1]
+		c.schedule(c.keys, 1, c.now)
+		c.wait(since - blockTime)
+		round := c.push(3000)
+		c.revoke()
+		c.expect(want, "update", eth(t, 2500, round.Add(-time.Second), c.keys...))
+	}
+}
+
 // A call that was queued before the revocation still lists the stolen key.
 func TestContractBannedKeyNeverReturns(t *testing.T) {
 	t.Parallel()
@@ -166,18 +180,24 @@ func TestContractRevokeKeepsPairPaused(t *testing.T) {
 	}
 }
 
-// An RPC estimates gas in the latest block, which may be that of an earlier emergency call.
+// An RPC estimates gas in the latest block, which may be that of an earlier emergency call. A waiting resume can also
+// be mined between the estimate and a repeated pause.
 func TestContractEmergencyCallsCostTheSameInEveryState(t *testing.T) {
 	t.Parallel()
 	c := newOracle(t)
-	pause := func() { c.expect(done, "pause", "ETH-USD") }
+	pairs := []string{"ETH-USD", "XRP-USD"} // the second has no feed
+	pause := func() { c.expect(done, "pauseMany", pairs) }
 	pause()
 	for name, call := range map[string]func(){"revoke": c.revoke, "pause": pause} {
 		var costs []uint64
-		for _, before := range []func(){call, pause, func() { c.wait(blockTime) }, func() { c.push(3000) }} {
+		resume := func() {
+			pause()
+			c.expect(done, "resume", c.resumeArgs(never, never, pairs...)...)
+		}
+		for _, before := range []func(){call, resume, pause, func() { c.wait(blockTime) }, func() { c.push(3000) }} {
 			before()
 			call()
-			costs = append(costs, c.last.UsedGas)
+			costs = append(costs, c.last.MaxUsedGas)
 		}
 		if slices.Min(costs) != slices.Max(costs) {
 			t.Errorf("gas of %s = %v, want it to be constant", name, costs)

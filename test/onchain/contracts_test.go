@@ -42,16 +42,14 @@ func TestContractGuidesWorkEndToEnd(t *testing.T) {
 	o.readFromSolidity()
 	o.transferToMultisig()
 	o.settle(neverPushed)
-	o.run("cast send $LEGACY $CONTRACT $(gossip-price contract check acme --max-age 3m --data) --private-key $KEY")
+	o.run("cast send $(fees) $CONTRACT $(gossip-price contract check acme --max-age 3m --data) --private-key $KEY")
 	o.changeRoster()
 	o.revoke()
 	o.expect(o.run("cast call $CONTRACT 'settings()(address[],uint8,uint32)'"), "\n180\n") // both kept the raised maxAge
 
-	guide.next("setGuardian") // TestAaveFollowsDepegCapsPauseAndResume runs these three
-	guide.next("contract pause")
-	guide.next("contract resume")
-	guide.next("MAX_AGE=") // TestWrongPriceStaysClearedOnlyAfterMaxAge runs these two
-	guide.next("--wrong-price")
+	for _, text := range []string{"setGuardian", "contract pause", "contract resume", "handOver"} {
+		guide.next(text) // TestLendersFollowEveryEmergencyAndAHandOver runs it
+	}
 }
 
 func (o *operator) freeAddress() string { return fmt.Sprint("127.0.0.1:", cluster.FreePort(o.t)) }
@@ -100,7 +98,7 @@ func (s *shell) startChain(rules string, guide *page) {
 	s.run(guide.next("export ETH_RPC_URL", "https://RPC", url, "0xYOURKEY", fmt.Sprintf("%#x", key)))
 	s.run("cast rpc anvil_setBalance $OWNER 0xffffffffffffffff")
 	if rules == defaultRules {
-		s.run(`[ -z "$LEGACY" ]`) // a legacy transaction would get stuck if the base fee rose
+		s.run(`[ "$(fees)" != --legacy ]`) // a legacy transaction would get stuck if the base fee rose
 	}
 }
 
@@ -110,10 +108,11 @@ func (o *operator) deploy(rules string) {
 	o.run(o.page.next("contract feed"))
 }
 
-// deployContract deploys the contract with a linked feed for each pair, and returns what 'contract check' lists.
+// deployContract deploys the contract with a feed for each pair, and returns what 'contract check' lists.
 func (o *operator) deployContract() (listing string) {
 	const maxCommands = 6
 	block := o.page.next("contract deploy")
+	o.latestRound() // the node's prices show whether 8 decimals are enough
 	if commands := regexp.MustCompile(`\b(gossip-price|cast \w+|send) `).FindAllString(block, -1); len(commands) > maxCommands {
 		o.t.Errorf("the deployment takes the commands %q, want at most %d", commands, maxCommands)
 	}
@@ -130,19 +129,19 @@ func (o *operator) pushFirstPrice() {
 	if len(price) != len(answer)+10 || !strings.HasPrefix(price, answer) {
 		o.t.Errorf("the contract's price is %s and the feed's is %s, want the same value with 10 fewer decimals", price, answer)
 	}
-	o.checkUnlinkedFeed()
+	o.checkPriceFeed()
 	o.page.next("gossip-price relay") // startRelay runs this block
 	o.startRelay()
 }
 
-// checkUnlinkedFeed checks that the guide's unlinked feed returns the contract's price with all 18 decimals.
-func (o *operator) checkUnlinkedFeed() {
+// checkPriceFeed checks that the guide's PriceFeed returns the contract's price with all 18 decimals.
+func (o *operator) checkPriceFeed() {
 	o.t.Helper()
 	block := o.latestBlock()
 	want := o.number(atBlock(callLatest, block))
-	data := o.run(atBlock("cast call $UNLINKED 'latestRoundData()(uint80,int256,uint256,uint256,uint80)'", block))
+	data := o.run(atBlock("cast call $VIEW 'latestRoundData()(uint80,int256,uint256,uint256,uint80)'", block))
 	if got := o.find(`\n(\d+)`, data); got != want {
-		o.t.Errorf("the unlinked feed's price is %s, want %s", got, want)
+		o.t.Errorf("the PriceFeed's price is %s, want %s", got, want)
 	}
 }
 

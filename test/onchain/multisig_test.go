@@ -23,7 +23,7 @@ func (o *operator) transferToMultisig() {
 	o.resumeFromMultisig(multisig)
 	o.scheduleFromMultisig(multisig, review)
 	o.approve(multisig, o.run("cast calldata 'transferOwnership(address)' $OWNER"))
-	o.run("cast send $LEGACY $CONTRACT 'acceptOwnership()' --private-key $KEY")
+	o.run("cast send $(fees) $CONTRACT 'acceptOwnership()' --private-key $KEY")
 	o.run("gossip-price contract check acme --owner $OWNER")
 }
 
@@ -55,7 +55,7 @@ func (o *operator) resumeFromMultisig(multisig *safe) {
 	o.await(read)
 	o.approve(multisig, o.run("gossip-price contract pause accepted --pair BTC-USD 2>/dev/null"))
 	o.expect(o.mustFail(read), "execution reverted")
-	o.approve(multisig, o.run("gossip-price contract resume accepted --pair BTC-USD 2>/dev/null"))
+	o.approve(multisig, o.run("gossip-price contract resume accepted --pair BTC-USD --nothing-wrong 2>/dev/null"))
 	o.await(read)
 }
 
@@ -63,7 +63,7 @@ func (o *operator) resumeFromMultisig(multisig *safe) {
 func (o *operator) scheduleFromMultisig(multisig *safe, review string) {
 	o.run("gossip-price org change accepted --add node9 --remove node1 --at +48h")
 	schedule := o.mustFail(review + " 2>/dev/null")
-	o.expect(o.mustFail("cast send $LEGACY $CONTRACT --private-key $KEY "+schedule), o.selector("OwnableUnauthorizedAccount(address)"))
+	o.expect(o.mustFail("cast send $(fees) $CONTRACT --private-key $KEY "+schedule), o.selector("OwnableUnauthorizedAccount(address)"))
 	o.approve(multisig, schedule)
 	o.expect(o.run(review), matchesRoster)
 

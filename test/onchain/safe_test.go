@@ -58,7 +58,7 @@ func addressOf(key *ecdsa.PrivateKey) common.Address { return crypto.PubkeyToAdd
 
 // castSend returns the start of a command that sends a transaction at the first owner's expense.
 func (m *safe) castSend() string {
-	return fmt.Sprintf("cast send $LEGACY --private-key %#x ", crypto.FromECDSA(m.owners[0]))
+	return fmt.Sprintf("cast send $(fees) --private-key %#x ", crypto.FromECDSA(m.owners[0]))
 }
 
 // deployArtifact deploys a compiled contract from Safe's npm package, and returns its address.

@@ -26,7 +26,7 @@ func (o *operator) latestRound() int {
 func (o *operator) settle(round int) {
 	o.write("Settlement.sol", o.guide("solidity", "contract Settlement"))
 	o.runWithSolc("FOUNDRY_EVM_VERSION=paris forge inspect Settlement.sol:Settlement bytecode --root . --contracts . >code")
-	o.run(fmt.Sprintf(`TX=$(cast send $LEGACY --private-key $KEY --async --create $(cat code) \
+	o.run(fmt.Sprintf(`TX=$(cast send $(fees) --private-key $KEY --async --create $(cat code) \
 			'constructor(address,uint256)' $CONTRACT %d)
 		SETTLEMENT=$(cast receipt $TX contractAddress)`, round))
 	o.run(fmt.Sprintf(`REPORT=$(gossip-price calldata %d --pairs ETH-USD --json | %s)
@@ -38,7 +38,7 @@ func (o *operator) settle(round int) {
 	o.await(fmt.Sprintf("cast call $CONTRACT 'read(string,%s)' ETH-USD $REPORT 2>&1 | grep %s", reportType, o.selector("TooOld()")))
 	o.await(fmt.Sprintf("STORED=$(%s | sed -n '1s/ .*//p'); [ ${STORED:?} != %s ]", callLatest, want))
 
-	const settle = "cast send $LEGACY --private-key $KEY $SETTLEMENT 'settle(" + reportType + ")' "
+	const settle = "cast send $(fees) --private-key $KEY $SETTLEMENT 'settle(" + reportType + ")' "
 	o.expect(o.mustFail(settle+"$OTHER"), o.selector("WrongRound()"))
 	o.expect(o.run(settle+"$REPORT"), receiptSucceeded)
 	o.expect(o.mustFail(settle+"$REPORT"), o.selector("AlreadySettled()"))

@@ -67,24 +67,25 @@ func (n Network) Compare(ctx context.Context, state State, owner signing.Address
 		return nil, err
 	}
 	if len(c.Calls) > 0 && n.mayBeOutdated(state, now) {
-		c.withholdCalls()
+		c.Warnings = append(c.Warnings, outdatedRoster)
+		c.Calls[0].Warning = strings.TrimSuffix(confirmRoster+"; "+c.Calls[0].Warning, "; ") // keeps all calls out of --data
 	}
 	c.dropRejectedCalls(ctx, state)
 	c.describePairs(state, now)
 	return c, c.compareFeeds(state, n)
 }
 
-// mayBeOutdated reports whether the contract has a set of signers that the roster never had.
+// mayBeOutdated reports whether the contract has a set of signers that the roster never had. A current roster looks the
+// same after 'org change --cancel', or if a stolen key's line was replaced by hand, so only the operators can tell.
 func (n Network) mayBeOutdated(state State, now time.Time) bool {
 	return !n.IsRosterCurrent && state.HasUnknownSigners(n.Roster, now)
 }
 
-// dropRejectedCalls drops the first call that is due but would revert, and the later ones, which depend on it. A call
-// can need an earlier one to make room for its term.
+// dropRejectedCalls drops the first call that would revert, and the later ones, which depend on it. BadSettings doesn't
+// count, because the plan's order and dates prevent it.
 func (c *Comparison) dropRejectedCalls(ctx context.Context, state State) {
 	for i, call := range c.Calls {
-		err := state.simulate(ctx, call)
-		if mustWait := i > 0 || !call.After.IsZero(); err != nil && (!mustWait || !errors.Is(err, contracts.Refusal("BadSettings"))) {
+		if err := state.simulate(ctx, call); err != nil && !errors.Is(err, contracts.Refusal("BadSettings")) {
 			c.addDifference("%v", err)
 			c.Calls = c.Calls[:i]
 			return
@@ -167,13 +168,6 @@ func (c *Comparison) planLongMaxAge(rosterOnly, lowering contracts.Plan, standar
 		lowering.Calls[0].Warning += "; the other calls only restore the scheduled changes that it cancels"
 	}
 	return lowering
-}
-
-// withholdCalls keeps all calls out of --data, because the roster may be outdated. Only the operators can tell, since
-// a current roster looks the same after 'org change --cancel', or if a stolen key's line was replaced by hand.
-func (c *Comparison) withholdCalls() {
-	c.Warnings = append(c.Warnings, outdatedRoster)
-	c.Calls[0].Warning = strings.TrimSuffix(confirmRoster+"; "+c.Calls[0].Warning, "; ")
 }
 
 func (c *Comparison) addDifference(format string, args ...any) {

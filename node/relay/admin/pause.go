@@ -24,9 +24,10 @@ type Pause struct {
 	Warnings []string          `json:"warnings"`
 }
 
-func newPause(call Call, pairs []Pair) Pause {
-	first := pairs[0]
-	return Pause{Call: call, Senders: []signing.Address{}, Price: first.Price, Round: first.Round, Pairs: pairs, Warnings: []string{}}
+// add appends a pair's state.
+func (p *Pause) add(pair Pair) {
+	p.Pairs = append(p.Pairs, pair)
+	p.Price, p.Round = p.Pairs[0].Price, p.Pairs[0].Round
 }
 
 // Pause returns the call that pauses the pairs, or an error if it would revert. A pause is urgent, so it returns the
@@ -36,22 +37,18 @@ func (n Network) Pause(ctx context.Context, pairs []price.Pair, state State, rea
 	if len(pairs) > 1 {
 		call, err = pairCall("pauseMany", pairs, pairs)
 	}
-	var described []Pair
+	p := Pause{Call: call, Senders: []signing.Address{}, Warnings: []string{}}
 	for _, pair := range pairs {
-		described = append(described, state.Describe(pair, time.Now()))
+		if p.add(state.Describe(pair, time.Now())); state.Pairs[pair].Paused {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is already paused", pair))
+		}
 	}
-	p := newPause(call, described)
 	if readErr != nil {
 		p.Warnings = append(p.Warnings,
 			fmt.Sprintf("the contract was not checked (%v), so confirm the result with 'contract check'", readErr))
 	}
 	if err != nil || state.deployed == nil {
 		return p, err
-	}
-	for _, pair := range described {
-		if pair.Paused {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("%s is already paused", pair.Pair))
-		}
 	}
 	if state.Guardian != (signing.Address{}) {
 		p.Senders = append(p.Senders, state.Guardian)
@@ -71,7 +68,7 @@ func (n Network) Resume(
 		}
 		return state.Pairs[pair].Cutoff
 	}
-	var described []Pair
+	p := Pause{Senders: []signing.Address{state.Owner}, Warnings: []string{}}
 	for _, pair := range pairs {
 		visible := state.Describe(pair, time.Now())
 		if !visible.Paused {
@@ -85,17 +82,14 @@ func (n Network) Resume(
 		if visible.Round.Unix() <= int64(wrongUntil) {
 			visible = Pair{Pair: pair, Feed: visible.Feed, Paused: true}
 		}
-		described = append(described, visible)
+		p.add(visible)
 	}
-	ctx, cancel := context.WithTimeout(ctx, chainTimeout)
-	defer cancel()
 	pauses, readErr := state.deployed.Pauses(ctx)
 	call, err := pairCall("resume", pairs, pairs, wrongFrom, wrongUntil, pauses)
 	if err := cmp.Or(n.CheckName(state), contracts.PlainError(readErr, state.rpc), err); err != nil {
 		return Pause{}, err
 	}
-	p := newPause(call, described)
-	p.Senders = append(p.Senders, state.Owner)
+	p.Call = call
 	if err = state.simulate(ctx, call); errors.Is(err, contracts.Refusal("BadSettings")) {
 		err = errors.New("--wrong-until is after the chain's latest block; pass the start of the last wrong round")
 	}

@@ -114,15 +114,23 @@ func (n Network) Revoke(ctx context.Context, incident Incident, state State, now
 	return r, state.simulate(ctx, r.Call)
 }
 
-// describeBans lists the keys that the call bans, and warns of what could bring a stolen key back.
+// describeBans lists the keys that the call bans, and warns if those aren't exactly the stolen ones.
 func (r *Revocation) describeBans(state State, kept roster.Term, now time.Time) {
 	for _, term := range state.Terms {
-		if r.Function == "revoke" && !term.From.After(now) {
-			r.Banned = append(r.Banned, term.Without(kept)...)
+		for _, key := range term.Without(kept) {
+			switch {
+			case r.Function != "revoke" || slices.Contains(r.Banned, key):
+			case term.From.After(now):
+				r.Warnings = append(r.Warnings, fmt.Sprintf("if mined after %s, the call also bans %s", global.RFC3339(term.From), key))
+			case !slices.Contains(r.Stolen, key):
+				r.Warnings = append(r.Warnings, fmt.Sprintf("%s isn't in --stolen, but will need a new key to rejoin", key))
+				fallthrough
+			default:
+				r.Banned = append(r.Banned, key)
+			}
 		}
 	}
 	slices.SortFunc(r.Banned, signing.Address.Compare)
-	r.Banned = slices.Compact(r.Banned)
 	if spared := (roster.Term{Members: r.Stolen}).Without(roster.Term{Members: r.Banned}); len(spared) > 0 {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the call doesn't ban every stolen key, so an older call could "+
 			"restore one; after it, send ban(address[]) with %s", strings.ReplaceAll(fmt.Sprint(spared), " ", ",")))

@@ -104,17 +104,17 @@ func (n *networkFlags) readSource(source string, now time.Time) (org.Network, er
 	return org.Network{Roster: members}, members.Check(now)
 }
 
-// readConfig returns the settings that say which pairs the network signs, and how. They come from source if that is a
-// directory, and otherwise from the environment, which also supplies what a directory may leave to each node.
-func readConfig(source string) (cfg config.Config, err error) {
+// readConfig returns the settings that say which pairs the network signs, and how. They come from the environment if
+// dir is empty. It also supplies what a directory may leave to each node.
+func readConfig(dir string) (cfg config.Config, err error) {
 	local := append(config.Tagged("pricing"), "GP_FEEDS")
 	settings := map[string]string{"GP_PAIRS": os.Getenv("GP_PAIRS")}
-	if isDir(source) {
-		if settings, err = org.ReadSettings(source, local...); err != nil {
+	if dir != "" {
+		if settings, err = org.ReadSettings(dir, local...); err != nil {
 			return cfg, fmt.Errorf("%w: %w", global.ErrUsage, err)
 		}
 		if file := settings["GP_FEEDS"]; file != "" && !filepath.IsAbs(file) {
-			settings["GP_FEEDS"] = filepath.Join(source, file)
+			settings["GP_FEEDS"] = filepath.Join(dir, file)
 		}
 	}
 	for _, name := range local {

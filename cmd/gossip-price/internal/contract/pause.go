@@ -3,14 +3,12 @@ package contract
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
-	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
@@ -47,33 +45,25 @@ func (p *pairFlags) isAll() bool { return strings.EqualFold(input.Trim(p.list), 
 // read returns the network's settings, and the pairs that the flag names. It doesn't read the roster, because a mistake
 // in that must not delay a pause.
 func (p *pairFlags) read(dir string) (network admin.Network, cfg config.Config, pairs []price.Pair, err error) {
-	if dir != "" && !isDir(dir) {
-		return network, cfg, nil, global.Usagef("%.80q is not a directory created by 'org new'", roster.HideKeys(dir))
-	}
 	if cfg, err = readConfig(dir); err != nil {
 		return network, cfg, nil, err
 	}
 	if dir != "" {
 		network.Name, network.Round = cfg.Network, cfg.FetchPriceInterval
 	}
-	if p.isAll() && dir == "" && !cli.IsSet("GP_PAIRS") {
+	switch {
+	case p.isAll() && dir == "" && !cli.IsSet("GP_PAIRS"):
 		return network, cfg, nil, global.Usagef("--pair all needs the network's directory or GP_PAIRS")
-	} else if p.isAll() {
+	case p.isAll():
 		return network, cfg, cfg.Pairs, nil
+	case p.list == "":
+		return network, cfg, nil, global.Usagef("--pair is required, for example --pair ETH-USD")
 	}
-	for _, name := range input.List(p.list) {
-		pair, err := input.Pair(name)
-		if err != nil {
-			return network, cfg, nil, global.Usagef("--pair: %.40q: %v", name, err)
-		}
-		if !slices.Contains(pairs, pair) {
-			pairs = append(pairs, pair)
-		}
+	named, err := config.Parse(map[string]string{"GP_PAIRS": p.list})
+	if err != nil {
+		err = global.Usagef("--pair takes a list like GP_PAIRS: %w", err)
 	}
-	if len(pairs) == 0 {
-		err = global.Usagef("--pair is required, for example --pair ETH-USD")
-	}
-	return network, cfg, pairs, err
+	return network, cfg, named.Pairs, err
 }
 
 func pauseCommand(env *cli.Env) *cobra.Command {

@@ -3,8 +3,6 @@ package contract
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -76,7 +74,7 @@ func (f *resumeFlags) wrongRounds(round time.Duration) (from, until uint32, err 
 func prepareResume(ctx context.Context, flags *resumeFlags, dir string) (admin.Pause, error) {
 	network, cfg, pairs, readErr := flags.read(dir)
 	from, until, err := flags.wrongRounds(network.Round)
-	if err := cmp.Or(readErr, err); err != nil {
+	if err := cmp.Or(readErr, err, cfg.ReadFeedsWithoutSecrets()); err != nil {
 		return admin.Pause{}, err
 	}
 	known := slices.Compact(slices.Sorted(slices.Values(slices.Concat(pairs, cfg.Pairs))))
@@ -85,13 +83,8 @@ func prepareResume(ctx context.Context, flags *resumeFlags, dir string) (admin.P
 		return admin.Pause{}, err
 	}
 	paused := slices.DeleteFunc(known, func(pair price.Pair) bool { return !state.Pairs[pair].Paused })
-	if flags.isAll() {
-		if pairs = slices.Clone(paused); len(pairs) == 0 {
-			return admin.Pause{}, errors.New("no pair is paused")
-		}
-	}
-	if err := cfg.ReadFeedsWithoutSecrets(); err != nil {
-		return admin.Pause{}, fmt.Errorf("%w: %w", global.ErrUsage, err)
+	if flags.isAll() && len(paused) > 0 {
+		pairs = slices.Clone(paused)
 	}
 	p, err := network.Resume(ctx, pairs, cfg.Feeds.Averages(pairs), state, from, until)
 	if others := slices.DeleteFunc(paused, func(pair price.Pair) bool { return slices.Contains(pairs, pair) }); len(others) > 0 {

@@ -3,17 +3,14 @@
 package onchain_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/gossip-price/gossip-price/global/price"
@@ -37,10 +34,12 @@ pairs:
   DAI-USD: {cap: 1.04}
 `
 
-// unlinkedETH is a second asset with the price of ETH, which Aave reads from an unlinked feed.
-const unlinkedETH = "unlinked"
+var lenderPairs = []string{"ETH-USD", "BTC-USD", "USDC-USD", "DAI-USD", "RETH-USD"}
 
-// lender runs a network and its relay, and reads the prices as Aave does.
+// viewOfETH is a second asset with the price of ETH, which Aave reads from a PriceFeed.
+const viewOfETH = "view"
+
+// lender runs a network and its relay, and reads the prices as Aave and Kashi do.
 type lender struct {
 	*operator
 	exchanges *exchanges
@@ -48,21 +47,22 @@ type lender struct {
 }
 
 // The test deploys with the commands of docs/guides/contracts.md, and gives the feeds to the AaveOracle of Aave's npm
-// package, without a fallback oracle. The exchanges and the staking contract are the only mocks.
-func TestAaveFollowsDepegCapsPauseAndResume(t *testing.T) {
+// package and to a Kashi market. The exchanges, the tokens and the staking contract are the only mocks.
+func TestLendersFollowEveryEmergencyAndAHandOver(t *testing.T) {
 	t.Parallel()
 	l := startLender(t)
 	l.awaitPrices(market{
 		"ETH-USD": "3000", "BTC-USD": "100000", "USDC-USD": "0.9998", "DAI-USD": "1.0001", "RETH-USD": "3450",
-		unlinkedETH: "3000",
+		viewOfETH: "3000",
 	})
 
 	l.exchanges.set(market{"USDC-USD": "0.88"})
 	l.awaitPrices(market{"USDC-USD": "0.88", "DAI-USD": "1.0001"})
+	l.expectKashiRate("100000", "0.88")
 
 	l.applyCaps()
 	l.resume(l.pause())
-	l.compareGas()
+	l.handOver(l.revokeQuorum())
 }
 
 func startLender(t *testing.T) *lender {
@@ -76,17 +76,18 @@ func startLender(t *testing.T) *lender {
 	l.write("feeds.yaml", lenderFeeds)
 	l.createNetwork()
 	l.run("GP_FEEDS=$PWD/feeds.yaml ETH_RPC=$ETH_RPC_URL GP_SOURCES=coinbase-exchange,gemini")
-	pairs := []string{"ETH-USD", "BTC-USD", "USDC-USD", "DAI-USD", "RETH-USD"}
-	l.startNodes(pairs)
+	l.startNodes(lenderPairs)
 
 	listing := l.deployContract()
 	l.run(guide.next("contract feed", "--decimals 18", "--decimals 8"))
-	assets, feeds := []string{assetOf(unlinkedETH)}, []string{"$UNLINKED"}
-	for _, pair := range pairs {
+	assets, feeds := []string{assetOf(viewOfETH)}, []string{"$VIEW"}
+	for _, pair := range lenderPairs {
 		assets = append(assets, assetOf(price.Pair(pair)))
 		feeds = append(feeds, l.find(`feed (0x\w{40}) +`+pair, listing))
 	}
 	l.deployAave(assets, feeds)
+	l.run("BTC_FEED=" + l.find(`feed (0x\w{40}) +BTC-USD`, listing))
+	l.deployKashi("$BTC_FEED", l.find(`feed (0x\w{40}) +USDC-USD`, listing))
 	l.relay = l.startRelay()
 	return l
 }
@@ -148,6 +149,7 @@ func (l *lender) pause() (wrongUpdate string) {
 	l.expect(l.mustFail(pause), unauthorized) // there is no guardian by default
 	l.expect(l.run(l.guide("contracts", "setGuardian", "0xGUARDIAN", guardian)), receiptSucceeded)
 
+	l.run("FIRST=$(date +%s)")
 	l.exchanges.set(market{"BTC-USD": "1000"})
 	l.awaitPrices(market{"BTC-USD": "1000"})
 	l.awaitPausedMetric(0)
@@ -167,6 +169,7 @@ func (l *lender) pause() (wrongUpdate string) {
 	l.awaitPausedMetric(1)
 	l.expect(l.run("curl -s -o /dev/null -w '%{http_code}' "+l.relay.url+"/readyz"), "200")
 
+	l.run("LAST=$FIRST")
 	l.expect(l.mustFail(asGuardian(l.guide("contracts", "contract resume", "ETH-USD", "BTC-USD"))), unauthorized)
 	update := l.run("gossip-price calldata latest --pairs BTC-USD --json")
 	l.expect(update, `"price":"1000000000000000000000"`)
@@ -176,30 +179,48 @@ func (l *lender) pause() (wrongUpdate string) {
 // resume corrects the BTC price, and has the owner resume the pair.
 func (l *lender) resume(wrongUpdate string) {
 	l.exchanges.set(market{"BTC-USD": "99000"})
-	l.await("gossip-price contract resume acme --pair BTC-USD 2>&1 | grep 'newest BTC-USD price is 99000,'")
+	l.await("gossip-price contract check acme | grep 'BTC-USD  99000,'")
+	l.run(`LAST=$(($(cast call $CONTRACT 'newest(string[])((uint128,uint64,uint64)[])' '[BTC-USD]' --json |
+		grep -oE '\b1[0-9]{9}\b' | head -1) - 1))`)
 	l.expectNoBTCPrice(l.latestBlock())
-	block := l.blockOf(l.run(l.guide("contracts", "contract resume", "ETH-USD", "BTC-USD")))
+	output := l.run(l.guide("contracts", "contract resume", "ETH-USD", "BTC-USD"))
+	l.expect(output, "BTC-USD  99000,")
 
-	// In this block the pair has no price, so only the resumption can be the reason to reject one.
-	l.expectNoBTCPrice(block)
-	l.expect(l.mustFail(atBlock("cast call $CONTRACT "+wrongUpdate, block)), l.selector("NothingNew()"))
-
-	if first := strings.Fields(l.await(getAssetPrice("BTC-USD")))[0]; first != "9900000000000" {
-		l.t.Errorf("the first BTC price after the resumption is %s, want 9900000000000", first)
-	}
+	l.expect(l.await(getAssetPrice("BTC-USD")), "9900000000000 ")
+	l.await(previousBTCRound + " | grep '^9900000000000 '")
+	l.expect(l.mustFail("cast call $CONTRACT "+wrongUpdate), l.selector("NothingNew()"))
+	l.expectKashiRate("99000", "0.9999")
 	l.exchanges.set(market{"BTC-USD": "98000.12345678"})
 	l.awaitPrices(market{"BTC-USD": "98000.12345678", "ETH-USD": "2500"})
 	l.awaitPausedMetric(0)
 }
 
-// expectNoBTCPrice checks that the feed of BTC-USD returns 0 in a block, so that Aave reverts.
+const previousBTCRound = "cast call $BTC_FEED 'getAnswer(uint256)(int256)' $(($(cast call $BTC_FEED 'latestRound()') - 1))"
+
+// revokeQuorum replaces three members, as if their keys were stolen. It returns those keys.
+func (l *lender) revokeQuorum() (banned []string) {
+	stolen := []string{"node2", "node3", "node4"}
+	for _, name := range stolen {
+		l.nodes[name]()
+	}
+	output := l.run(l.guide("contracts", "contract revoke"))
+	l.expectNoBTCPrice(l.blockOf(output))
+	l.run("sed -i.old 's/= node4 /= node4b /' acme/local.sh")
+	for _, name := range stolen {
+		banned = append(banned, l.find(`(?s)never sign again.*(0x\w{40})  `+name+`\n`, output))
+		l.start("sh acme/local.sh " + name + "b")
+	}
+	l.awaitPrices(market{"BTC-USD": "98000.12345678", "ETH-USD": "2500", "RETH-USD": "2900"})
+	l.expect(l.run(previousBTCRound), "9800012345678 ")
+	l.expectKashiRate("98000.12345678", "0.9999")
+	return banned
+}
+
+// expectNoBTCPrice checks that both lenders revert in a block. With an answer of 0, Kashi would lend everything.
 func (l *lender) expectNoBTCPrice(block int) {
 	l.t.Helper()
-	const pair = "BTC-USD"
-	l.expect(l.mustFail(atBlock(getAssetPrice(pair), block)), "execution reverted")
-	feed := "$(cast call $AAVE 'getSourceOfAsset(address)(address)' " + assetOf(pair) + ")"
-	if answer := l.number(atBlock("cast call "+feed+" 'latestAnswer()(int256)'", block)); answer != "0" {
-		l.t.Errorf("the feed of %s returned %s in block %d, want 0", pair, answer, block)
+	for _, call := range []string{getAssetPrice("BTC-USD"), kashiRate, borrow("$(cast to-wei 999)")} {
+		l.expect(l.mustFail(atBlock(call, block)), l.selector("NoPrice(string)"))
 	}
 }
 
@@ -220,25 +241,4 @@ func (l *lender) updatesOf(pair price.Pair, since int) (transactions []common.Ha
 		transactions = append(transactions, log.TransactionHash)
 	}
 	return transactions
-}
-
-// compareGas stops the relay first, because a read costs more in the block of an update.
-func (l *lender) compareGas() {
-	l.relay.stop()
-	l.await(fmt.Sprintf("[ $(cast block --field timestamp) -gt %d ]", time.Now().Unix()+2))
-	linked, unlinked := l.gasOfRead("ETH-USD"), l.gasOfRead(unlinkedETH)
-	l.t.Logf("getAssetPrice takes %d gas with a linked feed, and %d with an unlinked one", linked, unlinked)
-	if linked*2 > unlinked {
-		l.t.Error("want the linked feed to take at most half as much")
-	}
-}
-
-// gasOfRead returns the gas that getAssetPrice itself takes: that of its transaction, less the intrinsic cost.
-func (l *lender) gasOfRead(pair price.Pair) int {
-	const perTransaction, perZeroByte, perOtherByte = 21_000, 4, 16
-	data := strings.TrimSpace(l.run("cast calldata 'getAssetPrice(address)' " + assetOf(pair)))
-	gas := l.integer(`(?m)^gasUsed +(\d+)`, l.run("cast send --private-key $KEY $AAVE "+data))
-	input := hexutil.MustDecode(data)
-	zeros := bytes.Count(input, []byte{0})
-	return gas - perTransaction - zeros*perZeroByte - (len(input)-zeros)*perOtherByte
 }
