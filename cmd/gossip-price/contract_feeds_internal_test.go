@@ -34,6 +34,9 @@ func (c *testChain) feeds(dir, address string) string {
 	c.check(json.Unmarshal([]byte(stdout), &result))
 	var feeds []string
 	for _, pair := range result.Pairs {
+		if pair.Feed == "" {
+			continue
+		}
 		description, err := c.query("PriceFeed", pair.Feed, "description")
 		c.check(err)
 		decimals, err := c.query("PriceFeed", pair.Feed, "decimals")
@@ -51,7 +54,7 @@ func TestContractCheckAddsTheMissingFeeds(t *testing.T) {
 	feedsFor := func(list string, flags ...string) []string {
 		return chain.checkArgs(dir, address, append(flags, "--feeds-for", list)...)
 	}
-	expect(t, 0, "no feed yet for BTC-ETH, BTC-USD…\nThe contract matches the roster", "", "", chain.checkArgs(dir, address)...) // read needs none
+	expect(t, 0, "no feed…SHIB-USD  no price\nThe contract matches the roster", "", "", chain.checkArgs(dir, address)...) // read needs none
 	expect(t, exitUsage, "", "BTC-ETH:18", "", feedsFor("all")...)
 	for _, step := range []struct{ list, want string }{
 		{"btc/usd", "BTC-USD:8"},

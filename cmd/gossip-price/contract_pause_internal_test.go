@@ -46,7 +46,8 @@ func TestContractPauseHidesAPairUntilItIsResumed(t *testing.T) {
 	wrong := func(from, until string) []string {
 		return chain.pauseArgs("resume", address, "ETH-USD", "--wrong-from", from, "--wrong-until", until)
 	}
-	expect(t, 0, "0x", "ETH-USD  no price", "", wrong(round, round)...)
+	stillWrong := append(wrong(round, round), "--url", nodeWithPrices(t, map[string]string{"ETH-USD": "2000"}))
+	expect(t, 0, "0x", "ETH-USD  no price\n…the nodes' 2000 is right.\n…from "+round+" through "+round, "", stillWrong...)
 	expect(t, 0, "0x", stored, "", wrong(before, before)...)
 	expect(t, exitFailure, "", "after the chain's latest block", "", wrong(round, global.RFC3339(first().Add(time.Minute)))...)
 	chain.send(address, expect(t, 0, "0x", "from the owner, "+chainOwner+".\n…\n  "+stored, "", resume...))
@@ -136,7 +137,10 @@ func TestContractPauseIncludesDerivedPairs(t *testing.T) {
 		expect(t, 0, "0x", want, "", chain.pauseArgs("pause", address, words[0], append(words[1:], dir)...)...)
 	}
 	expect(t, 0, "0x", "doesn't pause ETH-USD", "", chain.pauseArgs("pause", address, "USDT-USD", dir)...)
+	chain.check(os.WriteFile(filepath.Join(dir, "feeds.yaml"), []byte("pears: {}"), 0o600))
+	expect(t, exitUsage, "", "feeds.yaml", "", chain.checkArgs(dir, address)...)
 	chain.check(os.Remove(filepath.Join(dir, "feeds.yaml")))
+	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address)...)
 	expect(t, exitUsage, "", "feeds.yaml…\n…--only", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
 	expect(t, 0, "0x", "", "", chain.pauseArgs("pause", address, "all", dir)...)
 }
@@ -155,8 +159,10 @@ func TestContractResumeKeepsAnAveragePausedForItsWindow(t *testing.T) {
 	}
 	end := "until " + global.RFC3339(wrong.Add(time.Hour))
 	expect(t, exitFailure, "", end, "", resume("all", wrong)...)
+	expect(t, exitFailure, "", "resume that pair first", "", resume("AVG-USD", wrong)...)
 	call := fmt.Sprintf(`resume(["ETH-USD", "LST-USD"], %d, %d, 3)`, wrong.Unix()-600, wrong.Unix())
-	chain.send(address, expect(t, 0, "0x", call+"…\n…\n…\n…\n…doesn't resume AVG-USD", "", resume("ETH-USD,LST-USD", wrong)...))
+	expect(t, 0, "0x", "doesn't resume AVG-USD", "", resume("ETH-USD,LST-USD", wrong)...)
+	chain.send(address, expect(t, 0, "0x", call, "", resume("ETH-USD,LST-USD", wrong)...))
 	expect(t, exitFailure, "", end, "", resume("AVG-USD", wrong)...)
 	expect(t, exitFailure, "", end, "", chain.pauseArgs("resume", address, "AVG-USD", dir, "--nothing-wrong")...)
 	chain.send(address, expect(t, 0, "0x", "", "", resume("all", wrong.Add(time.Hour))...))

@@ -46,5 +46,5 @@ func (c *Config) WithDerived(pairs []price.Pair) (all, checked []price.Pair) {
 			}
 		}
 	}
-	return all, checked
+	return all, slices.DeleteFunc(checked, func(pair price.Pair) bool { return slices.Contains(all, pair) })
 }

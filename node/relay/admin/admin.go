@@ -33,11 +33,10 @@ const (
 type Network struct {
 	contracts.Goal
 	Name            string
-	IsMaxAgeChosen  bool // MaxAge is from --max-age, and not the default
-	IsRosterCurrent bool // trust the roster even if it never had the contract's signers
-	// LatestPrice returns the price that the nodes last signed, or zero if that is unknown.
-	LatestPrice func(price.Pair) price.Price
-	Feeds       []Feed // the feeds that the contract must have
+	IsMaxAgeChosen  bool                       // MaxAge is from --max-age, and not the default
+	IsRosterCurrent bool                       // trust the roster even if it never had the contract's signers
+	Latest          map[price.Pair]price.Price // the prices that the nodes last signed, as far as they are known
+	Feeds           []Feed                     // the feeds that the contract must have
 }
 
 // DefaultMaxAge returns the longest gap between two prices of a pair, plus a margin for delivery. It returns

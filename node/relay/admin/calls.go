@@ -57,13 +57,12 @@ func encodeCalls(calls ...contracts.Call) ([]Call, error) {
 }
 
 // pairCall encodes a call that is due at once.
-func pairCall(function string, pairs []price.Pair, arguments ...any) (Call, error) {
+func pairCall(function string, pairs []price.Pair, arguments ...any) (call Call, err error) {
 	text, _ := json.Marshal(arguments) // never fails for strings and numbers
-	call := Call{Function: function, Text: fmt.Sprintf("%s(%s)", function, text[1:len(text)-1]), When: "at once"}
+	call = Call{Function: function, Text: fmt.Sprintf("%s(%s)", function, text[1:len(text)-1]), When: "at once"}
 	if call.Text = strings.ReplaceAll(call.Text, ",", ", "); len(pairs) == 1 {
 		call.Pair = pairs[0]
 	}
-	var err error
 	call.Data, err = contracts.Encode(function, arguments...)
 	return call, err
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
-	"github.com/gossip-price/gossip-price/global/price"
 )
 
 const (
@@ -27,7 +26,6 @@ type Comparison struct {
 	MaxAge      int64           `json:"max_age_seconds"`
 	Terms       []Term          `json:"terms"`
 	Pairs       []Pair          `json:"pairs"`
-	WithoutFeed []price.Pair    `json:"without_feed"`
 	Differences []string        `json:"differences"`
 	Warnings    []string        `json:"warnings"`
 	Calls       []Call          `json:"calls"`
@@ -50,7 +48,6 @@ func (n Network) Compare(ctx context.Context, state State, owner signing.Address
 		MaxAge:      int64(state.MaxAge / time.Second),
 		Guardian:    state.Guardian,
 		Pairs:       []Pair{},
-		WithoutFeed: []price.Pair{},
 		Differences: []string{},
 		Warnings:    []string{},
 		Calls:       []Call{},
@@ -108,12 +105,10 @@ func (c *Comparison) compare(state State, network Network, owner signing.Address
 		c.addDifference("the owner is %s, not %s; the current owner must call transferOwnership, "+
 			"then the new owner must call acceptOwnership", state.Owner, owner)
 	}
-	if state.Pending != (signing.Address{}) && state.Pending != owner {
-		list := &c.Differences
-		if owner == (signing.Address{}) { // the transfer may be intended
-			list = &c.Warnings
-		}
-		*list = append(*list, state.describePending())
+	if isPending := state.Pending != (signing.Address{}); isPending && owner == (signing.Address{}) {
+		c.Warnings = append(c.Warnings, state.describePending()) // the transfer may be intended
+	} else if isPending && state.Pending != owner {
+		c.addDifference("%s", state.describePending())
 	}
 	c.warn(state, network, now)
 	plan := c.plan(state, network, now)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,7 +107,7 @@ func (c *Comparison) compareFeeds(state State, n Network) error {
 		}
 		decimals, err := n.chooseDecimals(state, feed)
 		if err != nil {
-			return fmt.Errorf("%w; list it as %s:18, or with the decimals that its consumer expects", err, feed.Pair)
+			return fmt.Errorf("%w; list it with the decimals that its consumer expects, as in %s:18", err, feed.Pair)
 		}
 		call, err := pairCall("addFeed", []price.Pair{feed.Pair}, feed.Pair, decimals)
 		if err != nil {
@@ -128,16 +129,13 @@ func (n Network) chooseDecimals(state State, feed Feed) (uint8, error) {
 	} else if feed.Pair.Quote() != "USD" {
 		return 0, global.Usagef("%s isn't quoted in USD, so its feed has no default decimals", feed.Pair)
 	}
-	latest := state.Describe(feed.Pair, time.Time{}).Price
-	if latest.IsZero() {
-		latest = n.LatestPrice(feed.Pair)
-	}
+	latest := cmp.Or(state.Describe(feed.Pair, time.Time{}).Price, n.Latest[feed.Pair])
 	word := latest.Word()
 	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(MaxDecimals-decimals)), nil)
 	isCoarse := new(big.Int).SetBytes(word[:]).Cmp(unit.Mul(unit, big.NewInt(leastAnswer))) < 0
 	switch {
 	case latest.IsZero() && feed.Decimals == nil && feed.Pair != "ETH-USD" && feed.Pair != "BTC-USD":
-		return 0, global.Usagef("8 decimals may be too few for %s, and the node at --url has no price to tell", feed.Pair)
+		return 0, global.Usagef("8 decimals may be too few for %s, and the node at --url has no price for it yet", feed.Pair)
 	case !latest.IsZero() && isCoarse && decimals < MaxDecimals:
 		return 0, global.Usagef("%d decimals are too few for %s at %s", decimals, feed.Pair, latest)
 	}

@@ -45,7 +45,7 @@ func CheckSigned(pair price.Pair, signed []price.Pair) error {
 	return fmt.Errorf("the network doesn't sign %s; its GP_PAIRS has %.300s", pair, strings.Trim(fmt.Sprint(signed), "[]"))
 }
 
-// describePairs lists the pairs that the contract knows, and warns of what leaves consumers without a price.
+// describePairs lists the signed pairs, and warns of what leaves consumers without a price.
 func (c *Comparison) describePairs(state State, now time.Time) {
 	if IsWrongAddress(state.PairsErr) {
 		c.addDifference("%v", state.PairsErr)
@@ -53,14 +53,7 @@ func (c *Comparison) describePairs(state State, now time.Time) {
 		c.Warnings = append(c.Warnings, fmt.Sprintf("the feeds and pauses were not checked: %v", state.PairsErr))
 	}
 	for _, pair := range slices.Sorted(maps.Keys(state.Pairs)) {
-		stored := state.Pairs[pair]
-		if state.Knows(pair) {
-			c.Pairs = append(c.Pairs, state.Describe(pair, now))
-		}
-		if stored.Feed == (signing.Address{}) {
-			c.WithoutFeed = append(c.WithoutFeed, pair)
-		}
-		if stored.Paused {
+		if c.Pairs = append(c.Pairs, state.Describe(pair, now)); state.Pairs[pair].Paused {
 			c.Warnings = append(c.Warnings, fmt.Sprintf(
 				"%s is paused, so consumers get no price until the owner sends the call from 'contract resume'", pair))
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -62,27 +63,38 @@ func (n Network) Pause(ctx context.Context, pairs []price.Pair, state State, rea
 func (n Network) Resume(
 	ctx context.Context, pairs []price.Pair, averages map[price.Pair]price.Average, state State, wrongFrom, wrongUntil uint32,
 ) (Pause, error) {
-	cutoff := func(pair price.Pair) time.Time { // after the call
-		if named := time.Unix(int64(wrongUntil), 0); slices.Contains(pairs, pair) && named.After(state.Pairs[pair].Cutoff) {
-			return named
-		}
-		return state.Pairs[pair].Cutoff
-	}
-	p := Pause{Senders: []signing.Address{state.Owner}, Warnings: []string{}}
+	p, until := Pause{Senders: []signing.Address{state.Owner}, Warnings: []string{}}, time.Unix(int64(wrongUntil), 0)
+	after := maps.Clone(state.Pairs) // the call's result
 	for _, pair := range pairs {
-		visible := state.Describe(pair, time.Now())
-		if !visible.Paused {
-			return Pause{}, fmt.Errorf("%s is not paused", pair)
+		stored := state.Pairs[pair]
+		if !stored.Paused {
+			return p, fmt.Errorf("%s is not paused", pair)
 		}
-		last := cutoff(averages[pair].Of)
-		if end := last.Add(averages[pair].Window); last.Unix() > 0 && last.Before(time.Now()) && cutoff(pair).Before(end) {
-			return Pause{}, fmt.Errorf("%s averages wrong prices of %s until %s; after that, resume it with --wrong-until %[3]s",
-				pair, averages[pair].Of, global.RFC3339(end))
+		after[pair] = contracts.Stored{Cutoff: slices.MaxFunc([]time.Time{stored.Cutoff, until}, time.Time.Compare)}
+		if stored.Round.After(until) {
+			p.add(state.Describe(pair, time.Now()))
+			continue
 		}
-		if visible.Round.Unix() <= int64(wrongUntil) {
-			visible = Pair{Pair: pair, Feed: visible.Feed, Paused: true}
+		p.add(Pair{Pair: pair, Feed: stored.Feed, Paused: true})
+		next := "pass a node's --url to see it"
+		if latest := n.Latest[pair]; !latest.IsZero() {
+			next = fmt.Sprintf("check that the nodes' %s is right", latest)
 		}
-		p.add(visible)
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s gets the next pushed price, so %s", pair, next))
+	}
+	for pair, average := range averages {
+		end := after[average.Of].Cutoff.Add(average.Window)
+		isTainted := after[average.Of].Cutoff.Unix() > 0 && end.Sub(after[pair].Cutoff) >= max(n.Round, time.Second)
+		if after[average.Of].Paused {
+			return p, fmt.Errorf("%s averages %s, so resume that pair first", pair, average.Of)
+		} else if isTainted && state.Pairs[average.Of].Feed != (signing.Address{}) {
+			return p, fmt.Errorf("%s averages wrong prices of %s until %s; after that, resume it with --wrong-until %[3]s",
+				pair, average.Of, global.RFC3339(end))
+		}
+	}
+	if from := time.Unix(int64(wrongFrom), 0); wrongUntil > 0 {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("the call withdraws the rounds from %s through %s for ever",
+			global.RFC3339(from), global.RFC3339(until)))
 	}
 	pauses, readErr := state.deployed.Pauses(ctx)
 	call, err := pairCall("resume", pairs, pairs, wrongFrom, wrongUntil, pauses)

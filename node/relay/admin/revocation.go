@@ -118,19 +118,17 @@ func (n Network) Revoke(ctx context.Context, incident Incident, state State, now
 func (r *Revocation) describeBans(state State, kept roster.Term, now time.Time) {
 	for _, term := range state.Terms {
 		for _, key := range term.Without(kept) {
-			switch {
-			case r.Function != "revoke" || slices.Contains(r.Banned, key):
-			case term.From.After(now):
+			if r.Function == "revoke" && term.From.After(now) && !slices.Contains(r.Banned, key) {
 				r.Warnings = append(r.Warnings, fmt.Sprintf("if mined after %s, the call also bans %s", global.RFC3339(term.From), key))
-			case !slices.Contains(r.Stolen, key):
-				r.Warnings = append(r.Warnings, fmt.Sprintf("%s isn't in --stolen, but will need a new key to rejoin", key))
-				fallthrough
-			default:
+			} else if r.Function == "revoke" && !slices.Contains(r.Banned, key) {
 				r.Banned = append(r.Banned, key)
 			}
 		}
 	}
 	slices.SortFunc(r.Banned, signing.Address.Compare)
+	for _, key := range (roster.Term{Members: r.Banned}).Without(roster.Term{Members: r.Stolen}) {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s isn't in --stolen, but will need a new key to rejoin", key))
+	}
 	if spared := (roster.Term{Members: r.Stolen}).Without(roster.Term{Members: r.Banned}); len(spared) > 0 {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the call doesn't ban every stolen key, so an older call could "+
 			"restore one; after it, send ban(address[]) with %s", strings.ReplaceAll(fmt.Sprint(spared), " ", ",")))

@@ -87,6 +87,10 @@ func (n *networkFlags) readSource(source string, now time.Time) (org.Network, er
 			return org.Network{}, errors.New(
 				"--quorum cannot be used with a directory; change the quorum with 'org change --quorum'")
 		}
+		cfg, _ := readConfig(source) // ReadNetwork reports the directory's mistakes
+		if err := cfg.ReadFeedsWithoutSecrets(); err != nil && cfg.SharedFeeds && !errors.Is(err, os.ErrNotExist) {
+			return org.Network{}, err // a relay's copy may omit the file, but a broken one is a mistake
+		}
 		return org.ReadNetwork(source, now)
 	}
 	members, err := cli.ReadSigners(source, n.quorum)
@@ -107,17 +111,18 @@ func (n *networkFlags) readSource(source string, now time.Time) (org.Network, er
 // readConfig returns the settings that say which pairs the network signs, and how. They come from the environment if
 // dir is empty. It also supplies what a directory may leave to each node.
 func readConfig(dir string) (cfg config.Config, err error) {
-	local := append(config.Tagged("pricing"), "GP_FEEDS")
-	settings := map[string]string{"GP_PAIRS": os.Getenv("GP_PAIRS")}
-	if dir != "" {
-		if settings, err = org.ReadSettings(dir, local...); err != nil {
+	fromEnv, settings := append(config.Tagged("pricing"), "GP_FEEDS"), map[string]string{}
+	if dir == "" {
+		fromEnv = append(fromEnv, config.Tagged("public")...)
+	} else {
+		if settings, err = org.ReadSettings(dir, fromEnv...); err != nil {
 			return cfg, fmt.Errorf("%w: %w", global.ErrUsage, err)
 		}
 		if file := settings["GP_FEEDS"]; file != "" && !filepath.IsAbs(file) {
 			settings["GP_FEEDS"] = filepath.Join(dir, file)
 		}
 	}
-	for _, name := range local {
+	for _, name := range fromEnv {
 		settings[name] = cmp.Or(settings[name], os.Getenv(name))
 	}
 	if cfg, err = config.Parse(settings); err != nil {

@@ -120,8 +120,7 @@ func preparePause(ctx context.Context, flags *pairFlags, dir string, only bool) 
 			", because direct sources overrule the converted ones; if a price is wrong anyway, add it to --pair")
 	}
 	if !only && cfg.Feeds == nil && (dir == "" || len(cfg.Pairs) > len(pairs)) {
-		p.Warnings = append(p.Warnings, "no feeds file was read; if the nodes have one, pass the network's directory "+
-			"or set GP_FEEDS, or the call may miss derived pairs")
+		p.Warnings = append(p.Warnings, "no feeds file was read; if the nodes have one, set GP_FEEDS, or the call may miss derived pairs")
 	}
 	return p, err
 }

@@ -20,7 +20,8 @@ import (
 // resumeFlags holds the flags of contract resume.
 type resumeFlags struct {
 	pairFlags
-	from, until  time.Time
+	from, until  string
+	url          *string
 	nothingWrong bool
 }
 
@@ -43,32 +44,35 @@ reverts if one of the pairs is paused again before it is mined.` + pairsHelp,
   gossip-price contract resume acme --pair all --nothing-wrong`,
 	}
 	flags.register(c)
-	flags.set.Var(cli.ParsedValue(&flags.from, "string", input.Time), "wrong-from", "start `TIME` of the first wrong round")
-	flags.set.Var(cli.ParsedValue(&flags.until, "string", input.Time), "wrong-until", "start `TIME` of the last wrong round")
+	flags.url = cli.URLFlag(c)
+	cli.StartFlag(flags.set, &flags.from, "wrong-from", "`TIME` of the first wrong round")
+	cli.TimeFlag(flags.set, &flags.until, "wrong-until", "`TIME` of the last wrong round")
 	flags.set.BoolVar(&flags.nothingWrong, "nothing-wrong", false, "the pause was a mistake, and every signed price was right")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		p, err := prepareResume(c.Context(), &flags, strings.Join(args, ""))
 		if err != nil {
 			return err
 		}
-		return flags.write(env, &p, "Consumers then get these prices at once, or else the next one that is pushed:")
+		return flags.write(env, &p, "Consumers then get these prices at once:")
 	}
 	return c
 }
 
 // wrongRounds returns the arguments of resume. round may be zero.
-func (f *resumeFlags) wrongRounds(round time.Duration) (from, until uint32, err error) {
+func (f *resumeFlags) wrongRounds(round time.Duration) (from, until uint32, _ error) {
+	start, end, err := input.Range(f.from, f.until, time.Now())
 	switch {
-	case f.from.IsZero() != f.nothingWrong || f.until.IsZero() != f.nothingWrong:
+	case err != nil:
+		return 0, 0, global.Usagef("--wrong-from and --wrong-until: %w", err)
+	case start.IsZero() != f.nothingWrong || end.IsZero() != f.nothingWrong:
 		return 0, 0, global.Usagef("name the wrong rounds with --wrong-from and --wrong-until, or else pass --nothing-wrong; " +
-			"'gossip-price prices --pair PAIR' lists the signed prices")
-	case f.nothingWrong:
-		return 0, 0, nil
-	case f.from.Unix() <= 0 || f.from.After(f.until) || f.until.After(time.Now()):
-		return 0, 0, global.Usagef("--wrong-from must not be after --wrong-until, nor that in the future; times are in UTC")
+			"'gossip-price prices --url NODE --pair PAIR' lists the signed prices")
+	case end.After(time.Now()):
+		return 0, 0, global.Usagef("--wrong-until is in the future, at %s", global.RFC3339(end))
 	}
-	from = uint32(f.from.Unix())
-	return from - from%uint32(max(round/time.Second, 1)), uint32(f.until.Unix()), nil
+	from, until = uint32(max(start.Unix(), 0)), uint32(max(end.Unix(), 0))
+	length := uint32(max(round/time.Second, 1))
+	return from - from%length, until - until%length, nil
 }
 
 func prepareResume(ctx context.Context, flags *resumeFlags, dir string) (admin.Pause, error) {
@@ -86,6 +90,7 @@ func prepareResume(ctx context.Context, flags *resumeFlags, dir string) (admin.P
 	if flags.isAll() && len(paused) > 0 {
 		pairs = slices.Clone(paused)
 	}
+	network.Latest = nodePrices(ctx, *flags.url)
 	p, err := network.Resume(ctx, pairs, cfg.Feeds.Averages(pairs), state, from, until)
 	if others := slices.DeleteFunc(paused, func(pair price.Pair) bool { return slices.Contains(pairs, pair) }); len(others) > 0 {
 		p.Warnings = append(p.Warnings, "the call doesn't resume "+health.Named(others, ", "))
