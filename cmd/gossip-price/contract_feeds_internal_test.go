@@ -102,7 +102,7 @@ func nodeWithPrices(t *testing.T, prices map[string]string) string {
 }
 
 // With 8 decimals, $0.000000019 would read 47% low.
-func TestCommandsAskForDecimalsUnlessEightAreEnough(t *testing.T) {
+func TestFeedGetsEnoughDecimalsOrTheCommandAsks(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
 	dir := newOrgWithPairs(t, "TINY-USD,SHIB-USD,MILLI-USD,NEW-USD,ETH-USD")
@@ -110,7 +110,7 @@ func TestCommandsAskForDecimalsUnlessEightAreEnough(t *testing.T) {
 	empty := chain.deploy(dir)
 	full := chain.addFeeds(chain.deploy(dir), "TINY-USD", "SHIB-USD", "MILLI-USD", "NEW-USD", "ETH-USD")
 	for _, c := range []struct{ pair, decimals, problem string }{
-		{"TINY-USD", "", "too few for TINY-USD at 0.000000019"},
+		{"TINY-USD", "", ""},
 		{"TINY-USD", "8", "too few for TINY-USD at 0.000000019"},
 		{"TINY-USD", "18", ""},
 		{"SHIB-USD", "", "too few"},
@@ -130,7 +130,7 @@ func TestCommandsAskForDecimalsUnlessEightAreEnough(t *testing.T) {
 			expect(t, exitUsage, "", c.problem+"…--decimals 18", "", view...)
 			continue
 		}
-		want := cmp.Or(c.decimals, "8")
+		want := cmp.Or(c.decimals, map[string]string{"TINY-USD": "18"}[c.pair], "8")
 		expect(t, exitFailure, fmt.Sprintf("addFeed(%q, %s)", c.pair, want), "", "", check...)
 		chain.create(expect(t, 0, "0x", "with "+want+" decimals", "", view...))
 	}

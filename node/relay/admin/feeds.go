@@ -113,33 +113,32 @@ func (c *Comparison) compareFeeds(state State, n Network) error {
 		if err != nil {
 			return err
 		}
-		c.addDifference("%s has no feed", feed.Pair)
+		c.addDifference("%s has no feed, and gets one with %d decimals", feed.Pair, decimals)
 		// The roster's calls are more urgent, but one that must wait is no reason to hold up a feed.
 		c.Calls = slices.Insert(c.Calls, len(SendableData(c.Calls)), call)
 	}
 	return nil
 }
 
-// chooseDecimals returns the decimals of a new feed, or an error if they could round its price heavily. It never picks
-// an unusual number, because lenders such as Aave assume 8 without asking the feed.
+// chooseDecimals returns the decimals of a new feed, or an error if they could round its price heavily. Lenders such as
+// Aave assume 8 without asking the feed, so it picks another number only if 8 is out of the question.
 func (n Network) chooseDecimals(state State, feed Feed) (uint8, error) {
-	decimals, leastAnswer := usdDecimals, int64(100_000) // leaves room for the price to fall by 99%
-	if feed.Decimals != nil {
-		decimals, leastAnswer = *feed.Decimals, 100
-	} else if feed.Pair.Quote() != "USD" {
-		return 0, global.Usagef("%s isn't quoted in USD, so its feed has no default decimals", feed.Pair)
-	}
+	const usable, ample = 2, 5 // powers of ten of an answer; the second leaves room for the price to fall by 99%
+	decimals := *cmp.Or(feed.Decimals, new(usdDecimals))
 	latest := cmp.Or(state.Describe(feed.Pair, time.Time{}).Price, n.Latest[feed.Pair])
 	word := latest.Word()
-	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(MaxDecimals-decimals)), nil)
-	isCoarse := new(big.Int).SetBytes(word[:]).Cmp(unit.Mul(unit, big.NewInt(leastAnswer))) < 0
-	switch {
-	case latest.IsZero() && feed.Decimals == nil && feed.Pair != "ETH-USD" && feed.Pair != "BTC-USD":
+	magnitude := len(new(big.Int).SetBytes(word[:]).String()) - 1 - MaxDecimals + decimals
+	switch isDefault := feed.Decimals == nil; {
+	case isDefault && feed.Pair.Quote() != "USD":
+		return 0, global.Usagef("%s isn't quoted in USD, so its feed has no default decimals", feed.Pair)
+	case isDefault && latest.IsZero() && feed.Pair != "ETH-USD" && feed.Pair != "BTC-USD":
 		return 0, global.Usagef("8 decimals may be too few for %s, and the node at --url has no price for it yet", feed.Pair)
-	case !latest.IsZero() && isCoarse && decimals < MaxDecimals:
-		return 0, global.Usagef("%d decimals are too few for %s at %s", decimals, feed.Pair, latest)
+	case latest.IsZero(), decimals == MaxDecimals, magnitude >= ample, !isDefault && magnitude >= usable:
+		return uint8(decimals), nil
+	case isDefault && magnitude < usable:
+		return MaxDecimals, nil
 	}
-	return uint8(decimals), nil
+	return 0, global.Usagef("%d decimals are too few for %s at %s", decimals, feed.Pair, latest)
 }
 
 // View is the creation transaction for a PriceFeed, with its constructor arguments decoded.
