@@ -140,7 +140,7 @@ func TestContractUpdatesCostConstantGas(t *testing.T) {
 		costs = append(costs, c.last.UsedGas)
 	}
 	c.expect(done, "update", eth(t, 3000, c.now.Add(-time.Second), c.keys...)) // replaces a price of this block
-	if costs = append(costs, c.last.UsedGas); slices.Max(costs)-slices.Min(costs) > 3_000 {
-		t.Errorf("gas per update = %v, want a spread of at most 3,000", costs)
+	if costs = append(costs, c.last.UsedGas); slices.Max(costs)-slices.Min(costs) > 1_000 {
+		t.Errorf("gas per update = %v, want a spread of at most 1,000", costs)
 	}
 }

@@ -60,7 +60,7 @@ func otherChecks() map[string]string {
 		// History
 		"old.isPending() ? old : old.next()":          "old.next()",
 		" ^ bytes32(uint256(decimals))":               "",
-		"_earlier[i] = _newest;":                      "",
+		"_earlier[i] = Word.wrap(1);":                 "",
 		"entry.round > stored.round() && ":            "",
 		" && entry.observedAt >= stored.observedAt()": "",
 
