@@ -147,7 +147,12 @@ func TestReleasedMetricsAndChecksRemain(t *testing.T) {
 	}
 }
 
-// Every function, event and error of a released contract must still exist, with the same types.
+// changedInContracts are the names in the released ABIs that have an upgrade step in CHANGELOG.md, and the errors that
+// the contracts can no longer revert with.
+var changedInContracts = regexp.MustCompile(`^(function (keep|resume|renounceOwnership)|event Resumed|` +
+	`error (ERC5267ExtensionsNotSupported|StringTooLong|BadPair|NotAGossipPrice))\[`)
+
+// Every other function, event and error of a released contract must still exist, with the same types.
 func TestReleasedContractABIsRemain(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"GossipPrice.json", "PriceFeed.json"} {
@@ -161,7 +166,7 @@ func TestReleasedContractABIsRemain(t *testing.T) {
 			t.Errorf("%s had %d functions, events and errors, want at least 5", name, len(released))
 		}
 		for _, signature := range released {
-			if !slices.Contains(current, signature) {
+			if !slices.Contains(current, signature) && !changedInContracts.MatchString(signature) {
 				t.Errorf("%s is missing the released %s", name, signature)
 			}
 		}

@@ -28,7 +28,7 @@ type resumeFlags struct {
 func resumeCommand(env *cli.Env) *cobra.Command {
 	var flags resumeFlags
 	c := &cobra.Command{
-		Use:   "resume [DIR] --pair PAIRS --wrong-from TIME --wrong-until TIME|--nothing-wrong",
+		Use:   "resume [DIR] --pair PAIRS",
 		Short: "Print the call that ends a pause",
 		Long: `Print the call that ends the pause of some pairs, which only the owner can send.
 Name the first and the last round whose signed price was wrong, whether or not
