@@ -74,7 +74,7 @@ func signalCases() []signalCase {
 		{"contract check acme", requesting, exitFailure},
 		{"contract schedule fifo", reading, exitFailure},
 		{"contract pause acme --pair ETH-USD", requesting, exitFailure},
-		{"contract resume acme --pair ETH-USD", requesting, exitFailure},
+		{"contract resume acme --pair ETH-USD --nothing-wrong", requesting, exitFailure},
 		{"contract revoke fifo --stolen $ADDRESS", reading, exitFailure},
 		{"keygen --out new.key", writing, exitFailure},
 		{"config", writing, exitFailure},

@@ -17,12 +17,15 @@ type Refusal string //nolint:errname // it reads as a value: errors.Is(err, Refu
 // Error implements error.
 func (r Refusal) Error() string { return "rejected by the contract: " + string(r) }
 
+// IsNamed reports whether the contract gave a reason. It gives none if a feed runs out of gas.
+func (r Refusal) IsNamed() bool { return gossipPriceABI().Errors[string(r)].Name != "" }
+
 // withRemedy explains the refusals that come from the wrong contract, rather than from the wrong arguments.
 func (r Refusal) withRemedy() error {
 	if r == "HandedOver" {
 		return fmt.Errorf("%w; its feeds now belong to the contract that its successor() returns, so use that one", r)
 	}
-	if _, isKnown := gossipPriceABI().Errors[string(r)]; !isKnown {
+	if !r.IsNamed() {
 		return fmt.Errorf("%w; if the contract is from an earlier release, see CHANGELOG.md", r)
 	}
 	return r

@@ -25,21 +25,11 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// expectAllPairs checks that the contract has a price for each of the relay's pairs.
-func (r *running) expectAllPairs() {
-	r.world.t.Helper()
-	for _, pair := range r.Pairs {
-		if r.world.latest(pair) == "none" {
-			r.world.t.Fatalf("%s has no price:\n%s", pair, r.log)
-		}
-	}
-}
-
 // Prices that don't fit in one transaction are split across several, and the relay stays ready meanwhile.
 func TestManyPairsAreSplitIntoBatches(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	const manyPairs = 500 // the most feeds that a contract can have
+	const manyPairs = 400 // a contract can have 500 feeds, and the world has one already
 	with(t, func(w *world) {
 		r := w.start(pairs(manyPairs))
 		r.give(w.rows(3000, r.Pairs)...)
@@ -71,13 +61,18 @@ func TestChainAndRPCLimitsShrinkBatch(t *testing.T) {
 	}
 	defaults := func(*node.Config, *ethconfig.Config) {}
 	feeCap := func(_ *node.Config, chain *ethconfig.Config) { chain.RPCTxFeeCap = 0.02 }
-	highTip := on("eth_maxPriorityFeePerGas", func(*call) rpcResponse { return result("0x100000000") })
+	lowCallLimit := on("eth_estimateGas", func(c *call) rpcResponse {
+		limited := *c
+		limited.Params = withGasLimit(c.Params, 1_000_000)
+		return limited.pass()
+	})
+	highTip := on("eth_maxPriorityFeePerGas", func(*call) rpcResponse { return result("0x400000000") })
 	for name, test := range map[string]struct {
 		chain   chainOption
 		handler rpcHandler
 	}{
-		"block gas limit":    {simulated.WithBlockGasLimit(5_000_000), passThrough},
-		"call gas limit":     {simulated.WithCallGasLimit(5_000_000), passThrough},
+		"block gas limit":    {simulated.WithBlockGasLimit(5_000_000), estimateTimes(300)},
+		"call gas limit":     {defaults, lowCallLimit},
 		"RPC fee cap":        {feeCap, highTip},
 		"transaction size":   {defaults, longerThan(8000, reject("oversized data"))},
 		"HTTP body size":     {defaults, longerThan(8000, respond(http.StatusRequestEntityTooLarge, ""))},
@@ -92,7 +87,7 @@ func TestChainAndRPCLimitsShrinkBatch(t *testing.T) {
 					w.wait(busyInterval)
 				}
 				r.expectAllPairs()
-				if r.log.count(`msg="transaction sent" pair=COIN0000-USD price=3000 prices=70`) > 0 {
+				if r.log.count(`prices=70 `) > 0 {
 					w.t.Error("all 70 prices were sent in one transaction, want the limit to force a smaller batch")
 				}
 			}, test.chain)
@@ -147,7 +142,7 @@ func TestRelaysPayForEachBatchOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			with(t, func(w *world) {
-				const batches = 5
+				const batches = 4
 				w.addFeeds(storetest.Pairs(batches * sender.MaxPrices)...)
 				rows := w.rows(3000, storetest.Pairs(batches*sender.MaxPrices))
 				others := forge.Addresses(w.payers)
@@ -172,32 +167,27 @@ func TestRelaysPayForEachBatchOnce(t *testing.T) {
 	}
 }
 
-// A full batch needs about 8 million gas under Osaka's rules, and several times as much under Amsterdam's.
+// A full batch needs about 2 million gas, so only a chain with smaller gas units reaches the cap.
 func TestLargeBatchesPassEthereumsGasCap(t *testing.T) {
 	skip.UnlessSlow(t)
 	t.Parallel()
-	osaka := func(*node.Config, *ethconfig.Config) {}
-	amsterdam := func(_ *node.Config, chain *ethconfig.Config) { chain.Genesis.Config.AmsterdamTime = new(uint64) }
 	dropping := func(others rpcHandler) rpcHandler { return faultIf(isAboveGasCap, lose, others) }
-	failingEstimate := on("eth_estimateGas", func(c *call) rpcResponse { // as if gas cost three times as much
+	failingEstimate := on("eth_estimateGas", func(c *call) rpcResponse { // as if gas cost 12 times as much
 		limited := *c
-		limited.Params = withGasLimit(c.Params, params.MaxTxGas/3)
-		return estimateTimes(300)(&limited)
+		limited.Params = withGasLimit(c.Params, params.MaxTxGas/12)
+		return estimateTimes(1200)(&limited)
 	})
 	for name, test := range map[string]struct {
-		rules  chainOption
 		rpc    rpcHandler
 		within time.Duration
 	}{
-		"margin exceeds the cap":           {osaka, estimateTimes(190), settle},
-		"margin exceeds the cap, dropped":  {osaka, dropping(estimateTimes(190)), settle},
-		"estimate exceeds the cap":         {osaka, estimateTimes(300), settle},
-		"estimate exceeds it, dropped":     {osaka, dropping(estimateTimes(300)), settle},
-		"estimate fails":                   {osaka, failingEstimate, settle},
-		"small gas units":                  {osaka, estimateTimes(1400), time.Minute},
-		"small gas units, dropped":         {osaka, dropping(estimateTimes(1400)), 4 * time.Minute},
-		"Amsterdam":                        {amsterdam, passThrough, 3 * settle},
-		"Amsterdam, with an outdated pool": {amsterdam, dropping(passThrough), 3 * settle},
+		"margin exceeds the cap":          {estimateTimes(760), settle},
+		"margin exceeds the cap, dropped": {dropping(estimateTimes(760)), settle},
+		"estimate exceeds the cap":        {estimateTimes(1200), settle},
+		"estimate exceeds it, dropped":    {dropping(estimateTimes(1200)), settle},
+		"estimate fails":                  {failingEstimate, settle},
+		"small gas units":                 {estimateTimes(5600), time.Minute},
+		"small gas units, dropped":        {dropping(estimateTimes(5600)), 4 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -214,7 +204,23 @@ func TestLargeBatchesPassEthereumsGasCap(t *testing.T) {
 				if w.paid() < 2 {
 					w.t.Errorf("got %d transactions, want the cap to force several", w.paid())
 				}
-			}, test.rules, simulated.WithBlockGasLimit(400_000_000))
+			}, simulated.WithBlockGasLimit(400_000_000))
 		})
 	}
+}
+
+// The budget in the relay's startup log is fitted to these rules.
+func TestFullBatchFitsOneTransactionUnderAmsterdam(t *testing.T) {
+	skip.UnlessSlow(t)
+	t.Parallel()
+	amsterdam := func(_ *node.Config, chain *ethconfig.Config) { chain.Genesis.Config.AmsterdamTime = new(uint64) }
+	with(t, func(w *world) {
+		r := w.start(pairs(sender.MaxPrices))
+		r.give(w.rows(3000, r.Pairs)...)
+		w.wait(settle)
+		r.expectAllPairs()
+		if w.paid() != 1 {
+			w.t.Errorf("got %d transactions, want 1", w.paid())
+		}
+	}, amsterdam, simulated.WithBlockGasLimit(400_000_000))
 }

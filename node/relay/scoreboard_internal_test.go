@@ -137,8 +137,10 @@ func TestBiddingIsNeitherSlowNorCostly(t *testing.T) { //nolint:paralleltest // 
 
 // run moves every price by 1% per round, and measures how long consumers wait for that round or a later one.
 func (s scenario) run(m *feeMarket) score {
-	s.chain.apply(m)
 	pairs := append(storetest.Pairs(cmp.Or(s.pairs, 20)-1), price.Pair("ETH-USD"))
+	m.addFeeds(pairs...)
+	m.wait(2 * time.Second)
+	s.chain.apply(m)
 	start := time.Now()
 	r := m.startWithRPC(s.provider(m, start.Add(faultStart)), func(o *Options) {
 		o.Pairs, o.MaxFee, o.MaxSpend = pairs, s.chain.maxFee, big.NewInt(s.chain.maxSpend)

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/accounts/abi/bind/v2"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -104,10 +103,9 @@ func deploy(ctx context.Context, chain simulated.Client, n network) error {
 	if _, err := bind.WaitDeployed(ctx, chain, tx.Hash()); err != nil {
 		return fmt.Errorf("wait for the deployment: %w", err)
 	}
-	if data, err = contracts.Encode("addFeed", pair, uint8(8)); err == nil {
-		_, err = bind.NewBoundContract(contractAddress(), abi.ABI{}, chain, chain, chain).RawTransact(owner(), data)
-	}
-	if err != nil {
+	compiled, _ := contracts.Read("GossipPrice") // Creation has read it too
+	contract := bind.NewBoundContract(contractAddress(), compiled.ABI, chain, chain, chain)
+	if _, err := contract.Transact(owner(), "addFeed", pair, uint8(8)); err != nil {
 		return fmt.Errorf("add the feed: %w", err)
 	}
 	return nil

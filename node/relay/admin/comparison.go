@@ -69,7 +69,8 @@ func (n Network) Compare(ctx context.Context, state State, owner signing.Address
 	}
 	c.dropRejectedCalls(ctx, state)
 	c.describePairs(state, now)
-	return c, c.compareFeeds(state, n)
+	err := c.compareFeeds(state, n)
+	return c, err
 }
 
 // mayBeOutdated reports whether the contract has a set of signers that the roster never had. A current roster looks the

@@ -108,10 +108,11 @@ func (n Network) Revoke(ctx context.Context, incident Incident, state State, now
 	if incident.ReadErr != nil {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the contract was not checked (%v), so make sure that it is this "+
 			"network's and that the roster is current; if its maxAge isn't %d s, pass --max-age", incident.ReadErr, r.MaxAge))
-		return r, nil
+	} else {
+		r.describeBans(state, call.Term, now)
+		err = state.simulate(ctx, r.Call)
 	}
-	r.describeBans(state, call.Term, now)
-	return r, state.simulate(ctx, r.Call)
+	return r, err
 }
 
 // describeBans lists the keys that the call bans, and warns if those aren't exactly the stolen ones.

@@ -157,7 +157,8 @@ func needsSmallerBatch(err error) bool {
 	if isUnderbid(err) { // some clients mention fee caps here, which would match batchTooLargeText
 		return false
 	}
-	return matches(err, insufficientFunds) || matches(err, batchTooLargeText)
+	refusal, reverted := errors.AsType[contracts.Refusal](err)
+	return reverted && !refusal.IsNamed() || matches(err, insufficientFunds) || matches(err, batchTooLargeText)
 }
 
 // isUnknownRejection reports whether the RPC rejected a batch with an unrecognized message.
