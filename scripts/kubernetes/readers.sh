@@ -32,12 +32,13 @@ start_chain() {
   contract_owner=$(cast rpc --rpc-url "$CHAIN" eth_accounts | jq -r '.[0]')
   contract=$(send --create "$(gossip-price contract deploy acme --owner "$contract_owner" --test-chain)" |
     jq -r .contractAddress)
+  update_contract --feeds-for all:8
 }
 
-# update_contract schedules the roster's changes in the contract.
+# update_contract sends the calls from 'contract check', such as the roster's changes: update_contract [FLAG...]
 update_contract() {
   local data
-  for data in $(check_contract --data); do
+  for data in $(check_contract --data "$@"); do
     send "$contract" "$data" >/dev/null
   done
   check_contract >&2

@@ -91,11 +91,16 @@ start_network() {
 
 # deploy prints the address of a new contract. Each relay gets its own, so that each has to pay for a push.
 deploy() {
-  local data transaction
+  local data transaction contract
   data=$(gossip-price contract deploy "$work/acme" --owner $OWNER --test-chain 2>/dev/null)
   transaction=$(rpc eth_sendTransaction "{\"from\": \"$OWNER\", \"data\": \"$data\"}")
   rpc evm_mine >/dev/null
-  rpc eth_getTransactionReceipt "\"$transaction\"" | jq -er .contractAddress
+  contract=$(rpc eth_getTransactionReceipt "\"$transaction\"" | jq -er .contractAddress)
+  data=$(gossip-price contract check "$work/acme" --rpc "http://$host:$((PORTS + 1))" --contract "$contract" \
+    --url "http://$host:$PORTS" --feeds-for all --data 2>/dev/null) || true # it fails until the call is sent
+  rpc eth_sendTransaction "{\"from\": \"$OWNER\", \"to\": \"$contract\", \"data\": \"${data:?}\"}" >/dev/null
+  rpc evm_mine >/dev/null
+  echo "$contract"
 }
 
 # installation prints the guide's commands that install and start a service.

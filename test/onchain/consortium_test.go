@@ -168,7 +168,7 @@ func (c *consortium) found() {
 // deployContract deploys the contract, and hands it to the members' multisig.
 func (c *consortium) deployContract() {
 	c.startChain(defaultRules, &page{t: c.t, blocks: blocksOf(c.read("../../docs/guides/contracts.md"))})
-	c.run(c.guide("contracts", "contract deploy"))
+	c.run(c.guide("contracts", "contract deploy", "--feeds-for all", "--feeds-for all:8")) // no node runs yet
 	c.owner = c.deploySafe(4, 3)
 	c.run(c.guide("contracts", "transferOwnership", "0xYOURSAFE", c.owner.address))
 	c.sendAsOwner(c.acceptOwnership())

@@ -129,7 +129,8 @@ func (n *remoteNetwork) startRelay(key *kmstest.Key) {
 	n.run(fmt.Sprintf(`OWNER=$(cast rpc eth_accounts | cut -d'"' -f2)
 DATA=$(gossip-price contract deploy roster.txt --network %s --interval %s --owner $OWNER --test-chain)
 TX=$(cast send --unlocked --from $OWNER --async --create $DATA)
-GP_RELAYCONTRACT=$(cast receipt $TX contractAddress)`, cluster.Network, remoteRound))
+GP_RELAYCONTRACT=$(cast receipt $TX contractAddress)
+cast send --unlocked --from $OWNER $GP_RELAYCONTRACT 'addFeed(string,uint8)' ETH-USD 8`, cluster.Network, remoteRound))
 	n.start(fmt.Sprintf("'%s' GP_RELAYREMOTEKEY=%s GP_RELAYRPC=$ETH_RPC_URL GP_RELAYNODES=%s GP_RELAYHEARTBEAT=1s "+
 		"GP_RELAYMAXFEE=50 GP_RELAYMAXSPEND=1 GP_APIADDR=127.0.0.1:0 gossip-price relay",
 		strings.Join(key.Env, "' '"), key.Location, n.Nodes[3].URL))
