@@ -40,7 +40,7 @@ import (
 )
 
 const (
-	blockTime = 30 * time.Second
+	blockTime = 20 * time.Second // a price needs three blocks to become readable, which must fit the delivery time
 	downtime  = 20 * time.Second // of a restart
 	// restartTime is how long after it was stopped a service must be ready again.
 	restartTime = time.Minute
