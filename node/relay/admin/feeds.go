@@ -123,11 +123,11 @@ func (c *Comparison) compareFeeds(state State, n Network) error {
 // chooseDecimals returns the decimals of a new feed, or an error if they could round its price heavily. Lenders such as
 // Aave assume 8 without asking the feed, so it picks another number only if 8 is out of the question.
 func (n Network) chooseDecimals(state State, feed Feed) (uint8, error) {
-	const usable, ample = 2, 5 // powers of ten of an answer; the second leaves room for the price to fall by 99%
+	const usable, ample = 2, 5 // an answer of 10^2 is at most 1% off, and one of 10^5 leaves room for a crash
 	decimals := *cmp.Or(feed.Decimals, new(usdDecimals))
 	latest := cmp.Or(state.Describe(feed.Pair, time.Time{}).Price, n.Latest[feed.Pair])
 	word := latest.Word()
-	magnitude := len(new(big.Int).SetBytes(word[:]).String()) - 1 - MaxDecimals + decimals
+	magnitude := len(new(big.Int).SetBytes(word[:]).String()) - 1 - MaxDecimals + decimals // the answer's power of ten
 	switch isDefault := feed.Decimals == nil; {
 	case isDefault && feed.Pair.Quote() != "USD":
 		return 0, global.Usagef("%s isn't quoted in USD, so its feed has no default decimals", feed.Pair)
