@@ -95,9 +95,9 @@ func (l *ledger) reopen(c *Certificate) {
 }
 
 // lastPrice returns the most recent certified price of a pair, which must be in GP_PAIRS.
-func (l *ledger) lastPrice(pair price.Pair) (last LastPrice, known bool) {
+func (l *ledger) lastPrice(pair price.Pair) LastPrice {
 	i, _ := slices.BinarySearch(l.pairs, pair)
-	return l.last[i], !l.last[i].Price.IsZero()
+	return l.last[i]
 }
 
 // pruneRounds drops the outcomes of rounds that are not needed.

@@ -40,7 +40,7 @@ func (e *Engine) expectsCertificate(t *attempt) bool {
 	mayLackSupport := t.firstCertificate.IsZero() && len(t.held) < len(t.observers)
 	for pair, seen := range pricesByPair(t.observations(), e.ledger.openPairs(t.Round)) {
 		current, supported := e.currentPrice(t, pair, seen)
-		if (supported || mayLackSupport) && e.isDue(t.Round, pair, current) {
+		if (supported || mayLackSupport) && e.policy.IsDue(t.Round, pair, current, e.ledger.lastPrice(pair)) {
 			return true
 		}
 	}

@@ -43,8 +43,7 @@ func (e *Engine) recordQuietPairs(t *attempt) {
 func (e *Engine) dueAndQuietPairs(t *attempt, observations []*Observation) (due []price.Pair, quiet []Quiet) {
 	for pair, seen := range pricesByPair(observations, e.ledger.openPairs(t.Round)) {
 		current, supported := e.currentPrice(t, pair, seen)
-		if !e.isDue(t.Round, pair, current) {
-			last, _ := e.ledger.lastPrice(pair)
+		if last := e.ledger.lastPrice(pair); !e.policy.IsDue(t.Round, pair, current, last) {
 			quiet = append(quiet, Quiet{Pair: pair, Price: current, Quorum: supported, Last: last})
 		} else if supported {
 			due = append(due, pair)
@@ -65,23 +64,23 @@ func (e *Engine) currentPrice(t *attempt, pair price.Pair, seen []price.Price) (
 	return current, false
 }
 
-func (e *Engine) isDue(round Round, pair price.Pair, current price.Price) bool {
+// IsDue reports whether a pair needs a certificate in a round. last is zero if the pair has never had one.
+func (p *Policy) IsDue(round Round, pair price.Pair, current price.Price, last LastPrice) bool {
 	// Rule 4.6: an open pair without a threshold is due in every round.
-	threshold := e.policy.Threshold(pair)
+	threshold := p.Threshold(pair)
 	if threshold == 0 {
 		return true
 	}
 	// Rule 4.6: a pair without a certificate is due.
-	last, known := e.ledger.lastPrice(pair)
-	if !known {
+	if last.Price.IsZero() {
 		return true
 	}
 	// Rule 4.6: a pair is due if its newest certificate is at least GP_HEARTBEAT old.
-	if round.Start().Sub(last.Round.Start()) >= e.policy.maxQuiet() {
+	if round.Start().Sub(last.Round.Start()) >= p.maxQuiet() {
 		return true
 	}
 	// Rule 4.6: a pair is due after a roster change. A contract that has revoked a key rejects the earlier certificate.
-	if !e.policy.In(round).Equal(e.policy.In(last.Round)) {
+	if !p.In(round).Equal(p.In(last.Round)) {
 		return true
 	}
 	// Rule 4.6: a pair is due if its price has moved by more than its threshold since then.

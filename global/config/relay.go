@@ -57,6 +57,36 @@ type Relay struct {
 // KeyPath returns the path of the key file for the account that pays for gas.
 func (r *Relay) KeyPath() string { return cmp.Or(r.KeyFile, filepath.Join(r.DataDir, "relay.key")) }
 
+// ThresholdOf returns how far a pair's on-chain price may be from the market, in ppm.
+func (r *Relay) ThresholdOf(pair price.Pair) uint64 {
+	if own, found := r.Thresholds[pair]; found {
+		return own
+	}
+	return r.Threshold
+}
+
+// RelayHeartbeat returns the default of GP_RELAYHEARTBEAT for this network. Less would make a relay unready in a quiet market.
+func (c *Config) RelayHeartbeat() time.Duration {
+	if c.DeviationThreshold > 0 {
+		return max(time.Hour, c.Heartbeat)
+	}
+	return time.Hour
+}
+
+// ParsePushing returns only the thresholds and the heartbeat interval of this network's relays. get returns a setting.
+func (c *Config) ParsePushing(get func(name string) string) (relay Relay, _ error) {
+	var r rawRelay
+	var p parser
+	for _, v := range nameVariables(&r) {
+		v.set(get(v.name))
+	}
+	r.RelayHeartbeat.setDefault(c.RelayHeartbeat().String())
+	applyTags(&r)
+	relay.Threshold, relay.Thresholds = p.thresholds(&r.RelayThreshold, nil) // a relay may push more pairs
+	relay.Heartbeat = parseOne(&p, &r.RelayHeartbeat, durationIn(time.Second, maxInterval))
+	return relay, p.err()
+}
+
 // LoadRelay loads both the node settings and the relay settings. Of the node settings, a relay uses GP_PAIRS,
 // GP_DEVIATIONTHRESHOLD, GP_APIADDR, GP_METRICSADDR, GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, plus the roster file and
 // GP_MINIMUMSIGNERCOUNT if a roster file is configured. It reports errors in the same way as Load.

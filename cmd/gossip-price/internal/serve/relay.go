@@ -3,7 +3,6 @@ package serve
 import (
 	"os/signal"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -58,8 +57,6 @@ func loadRelay(args []string) (config.Config, config.Relay, error) {
 	if err != nil {
 		return config.Config{}, config.Relay{}, err
 	}
-	if dir.DeviationThreshold > 0 && dir.Heartbeat > time.Hour { // otherwise a quiet market makes the relay unready
-		dir.Settings["GP_RELAYHEARTBEAT"] = dir.Heartbeat.String()
-	}
+	dir.Settings["GP_RELAYHEARTBEAT"] = dir.RelayHeartbeat().String()
 	return dir.Settings.LoadRelay()
 }
