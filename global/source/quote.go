@@ -3,6 +3,7 @@ package source
 import (
 	"time"
 
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source/internal/rules"
 )
 
@@ -15,6 +16,16 @@ func (f *fetch) quote(fd *feed) *rules.Quote {
 		f.quotes[fd] = f.newQuote(fd)
 	}
 	return f.quotes[fd]
+}
+
+// cappedQuote is like quote, but applies the pair's own cap.
+func (f *fetch) cappedQuote(fd *feed) rules.Quote {
+	q := *f.quote(fd) // a copy, because conversions with this pair must not see its cap
+	if err := fd.capTrial.Check(q.Price, fd.Cap, f.roundStart()); err != nil {
+		q.Price, q.Err = price.Price{}, err
+	}
+	q.Price, q.Uncapped = q.Price.Capped(fd.Cap.At(f.roundStart()))
+	return q
 }
 
 // newQuote passes a feed's results to the rules, and timestamps the outcome.

@@ -13,7 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/global/source/internal/recording"
+	"github.com/gossip-price/gossip-price/global/source/recording"
 )
 
 const million = 1_000_000

@@ -70,7 +70,13 @@ func IsUnlisted(s Result) bool { return errors.Is(s.Err, price.ErrNoSuchPair) }
 func isAbsent(s Result) bool { return IsUnlisted(s) || s.WasUnlisted }
 
 func filter(results []Result, keep func(Result) bool) []Result {
-	return slices.DeleteFunc(slices.Clone(results), func(s Result) bool { return !keep(s) })
+	kept := make([]Result, 0, len(results))
+	for i := range results {
+		if keep(results[i]) {
+			kept = append(kept, results[i])
+		}
+	}
+	return kept
 }
 
 // firstWithPrice returns the source of a price that a rule has chosen. There is one, because no rule averages.

@@ -33,7 +33,10 @@ func (r *recording) parsePrices() error {
 	for i, p := range prices {
 		r.rows[i].price = p
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return r.rejectMixedPairs()
 }
 
 // readPrices returns the prices up to the first one that is invalid with a decimal mark.

@@ -57,12 +57,12 @@ func (r *recording) parseTimes(parse func(string) (time.Time, error)) (direction
 
 func compareTimes(a, b *row) int { return cmp.Compare(a.unixMicro, b.unixMicro) }
 
-// parseAmbiguousTimes tries both interpretations of dates such as 01/02/2026. Only the direction matters, so
+// parseAmbiguousTimes tries both interpretations of dates such as 01/02/2026. If only the direction matters,
 // it succeeds if all interpretations that can parse every row agree on a direction.
 func (r *recording) parseAmbiguousTimes(ambiguousErr error) (direction, error) {
 	byDay, dayErr := r.parseTimes(input.DayFirst.Time)
 	byMonth, monthErr := r.parseTimes(input.MonthFirst.Time)
-	isMonthUnopposed := dayErr != nil || byDay == byMonth
+	isMonthUnopposed := dayErr != nil || byDay == byMonth && !r.needsTimes
 	switch {
 	case dayErr != nil && monthErr != nil:
 		return unordered, fmt.Errorf("with the day first, %w; with the month first, %w", dayErr, monthErr)

@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/global/source/internal/recording"
+	"github.com/gossip-price/gossip-price/global/source/recording"
 )
 
 // read returns the prices in a file. In the file, @1 to @9 are shorthand for dates.

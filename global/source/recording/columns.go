@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"unicode"
@@ -31,22 +30,21 @@ const (
 
 const absent = -1 // the index of a column that is not in the file
 
+// matcher finds the relevant columns among the results of columnKeys.
+type matcher func(keys []string, pair price.Pair) columns
+
 // openTable reads a file up to its header.
-func openTable(file io.Reader, pair price.Pair) (*input.Table, error) {
-	text, err := global.Text(file)
-	if err != nil {
-		return nil, err
-	}
+func openTable(lines *input.Lines, pair price.Pair, match matcher) (*input.Table, error) {
 	var widest []string // the line most likely meant as the header
 	isHeader := func(names []string) bool {
 		if len(names) > len(widest) {
 			widest = names
 		}
-		c := matchColumns(columnKeys(names, pair), pair)
+		c := match(columnKeys(names, pair), pair)
 		hasTime := c.time != absent || c.day != absent
 		return c.price != absent && hasTime
 	}
-	table, err := input.NewTable(input.NewLines(text, maxRowBytes), isHeader)
+	table, err := input.NewTable(lines, isHeader)
 	if errors.Is(err, global.ErrMalformed) {
 		return nil, fmt.Errorf("%w: want CSV with a time column (time, date, timestamp) and a price column "+
 			"(close, price, last), such as time,close; found %.80q", err, strings.Join(widest, ","))
@@ -55,10 +53,10 @@ func openTable(file io.Reader, pair price.Pair) (*input.Table, error) {
 }
 
 // findColumns identifies the relevant columns. It fails if the price column's name appears more than once.
-func findColumns(table *input.Table, pair price.Pair) (columns, error) {
+func findColumns(table *input.Table, pair price.Pair, match matcher) (columns, error) {
 	keys := columnKeys(table.Names, pair)
-	c := matchColumns(keys, pair)
-	c.separator = table.Separator
+	c := match(keys, pair)
+	c.keys, c.separator = keys, table.Separator
 	if slices.Contains(keys[c.price+1:], keys[c.price]) {
 		return c, malformedf(int32(table.HeaderLine), "several columns are named %q: keep only one", keys[c.price])
 	}
@@ -126,18 +124,26 @@ const maxCell = 128 // bytes kept per cell; no time or price is longer
 
 // columns locates the relevant cells in a row.
 type columns struct {
-	time, day, price, symbol int // indexes, or absent
+	time, day, price, symbol int   // indexes, or absent
+	exchanges                []int // in a file with a price column for each exchange
+	keys                     []string
 	separator                rune
 }
 
 func (c columns) extract(cells input.Row) *row {
-	return &row{
+	r := &row{
 		line:       int32(cells.Line),
 		timeText:   joinTime(copyCell(cells, c.day), copyCell(cells, c.time)),
 		priceText:  copyCell(cells, c.price),
 		symbol:     copyCell(cells, c.symbol),
 		maybeSplit: c.maybeSplit(cells),
+		cells:      make([]string, len(c.exchanges)),
 	}
+	for i, column := range c.exchanges {
+		r.cells[i] = copyCell(cells, column)
+		r.priceText = cmp.Or(r.priceText, r.cells[i]) // a row with any price is no comment
+	}
+	return r
 }
 
 // maybeSplit reports whether an unquoted comma may have split the price, pushing an empty last cell off the

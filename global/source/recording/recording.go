@@ -3,6 +3,9 @@
 //
 // The decimal mark and the order of day and month apply to a whole file, so all cells are collected before
 // any are parsed. This also lets a file with too many rows fail quickly.
+//
+// This package is implementation, and its exported names may change. Applications start at
+// [github.com/gossip-price/gossip-price/node/client].
 package recording
 
 import (
@@ -26,9 +29,10 @@ const (
 
 // recording holds the intermediate state of a file being parsed.
 type recording struct {
-	pair      price.Pair
-	separator rune
-	rows      []*row
+	columns
+	pair       price.Pair
+	needsTimes bool // and not only their order
+	rows       []*row
 }
 
 // row holds the relevant cells of a row, and later their parsed values.
@@ -38,6 +42,7 @@ type row struct {
 	timeText   string
 	priceText  string
 	symbol     string
+	cells      []string // parallel to columns.exchanges
 
 	unixMicro int64
 	price     price.Price
@@ -46,22 +51,16 @@ type row struct {
 // Read returns the prices of a pair, oldest first. On success there is at least one. Errors about the content
 // wrap global.ErrMalformed.
 func Read(file io.Reader, pair price.Pair) ([]price.Price, error) {
-	table, err := openTable(file, pair)
+	text, err := global.Text(file)
 	if err != nil {
 		return nil, err
 	}
-	rows, err := readRows(table, pair)
-	if err != nil {
+	r := &recording{pair: pair}
+	if err := r.load(input.NewLines(text, maxRowBytes), matchColumns); err != nil {
 		return nil, err
 	}
-	r := &recording{pair: pair, separator: table.Separator, rows: rows}
-	steps := []func() error{
-		r.dropUntimedRows, r.selectPair, r.rejectSplitPrices, r.orderByTime, r.parsePrices, r.rejectMixedPairs,
-	}
-	for _, step := range steps {
-		if err := step(); err != nil {
-			return nil, err
-		}
+	if err := r.parsePrices(); err != nil {
+		return nil, err
 	}
 	prices := make([]price.Price, len(r.rows))
 	for i, row := range r.rows {
@@ -70,11 +69,24 @@ func Read(file io.Reader, pair price.Pair) ([]price.Price, error) {
 	return prices, nil
 }
 
-func readRows(table *input.Table, pair price.Pair) ([]*row, error) {
-	columns, err := findColumns(table, pair)
-	if err != nil {
-		return nil, err
+// load reads the pair's rows, and sorts them by time. It doesn't parse their prices.
+func (r *recording) load(lines *input.Lines, match matcher) error {
+	table, err := openTable(lines, r.pair, match)
+	if err == nil {
+		r.columns, err = findColumns(table, r.pair, match)
 	}
+	if err == nil {
+		r.rows, err = readRows(table, r.columns)
+	}
+	for _, step := range []func() error{r.dropUntimedRows, r.selectPair, r.rejectSplitPrices, r.orderByTime} {
+		if err == nil {
+			err = step()
+		}
+	}
+	return err
+}
+
+func readRows(table *input.Table, columns columns) ([]*row, error) {
 	var rows []*row
 	for {
 		cells, err := table.Read()
