@@ -47,6 +47,11 @@ func (c Cap) At(roundStart time.Time) Price {
 	return narrow(roundToDigits(grown.wide(), ComputedDigits))
 }
 
+// IsReachedBy reports whether a signed price is the limit of its round, and so probably not the market's price.
+func (c Cap) IsReachedBy(p Price, roundStart time.Time) bool {
+	return c.IsSet() && p == c.At(roundStart)
+}
+
 // Capped returns the lower of p and a limit, which may be zero for none. uncapped is p if the limit replaces it, and
 // otherwise zero.
 func (p Price) Capped(limit Price) (result, uncapped Price) {

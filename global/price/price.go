@@ -243,6 +243,12 @@ func (p Price) Parts(lowest, highest Price) int64 {
 	return int64(parts.Uint64())
 }
 
+// Float returns an approximation of the price. Use it only for charts and metrics.
+func (p Price) Float() float64 {
+	f, _ := strconv.ParseFloat(p.String(), 64) // can't fail for a decimal
+	return f
+}
+
 // Word returns p x 10^18 as an Ethereum ABI uint256 (32 bytes, big-endian), the form that EIP-712 hashes.
 func (p Price) Word() (word [32]byte) {
 	binary.BigEndian.PutUint64(word[16:], p.hi)

@@ -190,7 +190,7 @@ func checkAverages(r *Report) result {
 	if len(filling) == 0 {
 		return ok("no window is filling")
 	}
-	return warning("%s", Named(filling, "; "))
+	return warning("%s halted: %s", global.Plural(len(filling), "average"), Named(filling, "; "))
 }
 
 // devnetNetwork is the network name that the devnet command uses. A devnet ignores GP_PRICEURL.

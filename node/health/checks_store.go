@@ -2,7 +2,9 @@ package health
 
 import (
 	"errors"
+	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,7 +29,7 @@ func storeRules() []Rule {
 		Name:     StoreCheck,
 		Worst:    Failing,
 		evaluate: checkStore,
-		Meaning:  "Signed prices stay in the journal until the database accepts them.",
+		Meaning:  "No price is lost: signed prices stay in the journal until the database accepts them.",
 		Remedy: "Check GP_DATABASEURL and, with Postgres, the database server's log. " +
 			"If rows are rejected, fix the constraint, trigger or missing partition.",
 	}, {
@@ -76,18 +78,20 @@ func blameFullDisk(r *Report, v result) result {
 }
 
 func checkStore(r *Report) result {
+	// pgx reports each try on a line of its own, and tries an address both with and without TLS.
+	cause := strings.Join(slices.Compact(strings.Split(fmt.Sprint(r.Store), "\n\t")), " ")
 	switch {
 	case errors.As(r.Store, new(*net.OpError)), errors.As(r.Store, new(*net.DNSError)):
-		return failing("the database is unreachable: %s", r.Store).withRemedy(
+		return failing("the database is unreachable: %s", cause).withRemedy(
 			"Check that the database in GP_DATABASEURL is running and reachable from this machine.")
 	case errors.As(r.Store, new(net.Error)): // includes context.DeadlineExceeded
-		return failing("the database is not responding: %s", r.Store).withRemedy(
+		return failing("the database is not responding: %s", cause).withRemedy(
 			"Check the database's load and locks, and the network path to it.")
 	case errors.Is(r.Store, global.ErrSchema):
-		return failing("the database is not set up: %s", r.Store).withRemedy(
+		return failing("the database is not set up: %s", cause).withRemedy(
 			"Apply the fix that the error names, as the database owner.")
 	case r.Store != nil:
-		return failing("database error: %s", r.Store)
+		return failing("database error: %s", cause)
 	case r.Backlog.Refused > 0:
 		return warning("the database rejected %s: %s",
 			global.Plural(r.Backlog.Refused, "price"), r.Backlog.Reason).withAdvice(

@@ -31,6 +31,7 @@ func (r *Report) Summary(selected price.Pair) Summary {
 
 	// Readers want to know first which pairs get no prices.
 	halted, _ := r.haltedPairs()
+	unsigned := r.unsignedPairs()
 	switch total := len(r.Policy.Pairs); {
 	case s.State != OK && r.isStarting(s.Problems):
 		s.Headline, s.IsStarting = "Starting", true
@@ -46,10 +47,28 @@ func (r *Report) Summary(selected price.Pair) Summary {
 		s.Headline += ". Prices are halted for " + describePairs(halted, total)
 	case StateOf(r.Checks, StoreCheck) == Failing:
 		s.Headline = "Prices are being signed but not stored"
+	case s.State != OK && len(unsigned) > 0:
+		s.Headline += ". This round has no price yet for " + describePairs(unsigned, total)
 	case s.State != OK:
 		s.Headline += ", but prices are still being signed"
 	}
 	return s
+}
+
+// unsignedPairs returns the pairs that the newest round should have signed by now. A verdict blames nobody until its
+// attempt is over, but the headline mustn't claim meanwhile that prices are being signed.
+func (r *Report) unsignedPairs() (pairs []price.Pair) {
+	const usualTime = 3 * time.Second
+	if len(r.Network.Verdicts) == 0 {
+		return nil
+	}
+	for _, v := range r.Network.Verdicts[len(r.Network.Verdicts)-1] {
+		mayBeQuiet := r.Policy.Threshold(v.Pair) > 0 && v.Agreeing >= v.Quorum
+		if !v.Settled() && !mayBeQuiet && r.Now.Sub(v.Round.Start()) >= usualTime {
+			pairs = append(pairs, v.Pair)
+		}
+	}
+	return pairs
 }
 
 func (n *Network) pairsWithoutQuorum() (pairs []price.Pair) {

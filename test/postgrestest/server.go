@@ -33,7 +33,10 @@ const (
 
 // Server is a Postgres server that runs for the duration of a test and its subtests. The superuser needs no
 // password; other roles do.
-type Server struct{ admin url.URL } // admin is used to create databases
+type Server struct {
+	admin url.URL // used to create databases
+	serve func()  // starts the process, and waits for it
+}
 
 // Start starts a server that runs until t and its subtests finish. To share it, call Start in a top-level test
 // and Database in its parallel subtests. options are passed to postgres, for example "-c", "fsync=on". By default,
@@ -59,15 +62,24 @@ func start(t testing.TB, port string, options []string) *Server {
 	writeFile(t, rules, hbaConf)
 	as := unprivileged(t, dir, rules)
 	createData(t, bin, dir, as)
-	log := serve(t, as, "INT", append([]string{
+	command := append([]string{
 		filepath.Join(bin, "postgres"), "-D", data, "-k", dir, "-c", "listen_addresses=", "-c", "port=" + port,
 		"-c", "fsync=off", "-c", "synchronous_commit=off", "-c", "full_page_writes=off",
 		"-c", "max_connections=200", "-c", "hba_file=" + rules,
 		"-c", "password_encryption=scram-sha-256", // the default since Postgres 14
-	}, options...))
+	}, options...)
 	s := serverAt(dir, port)
-	s.await(t, log)
+	s.serve = func() { s.await(t, serve(t, as, "INT", command)) }
+	s.serve()
 	return s
+}
+
+// Stop shuts down a server from Start or StartTCP, and returns a function that starts it again.
+func (s *Server) Stop(t testing.TB) (restart func()) {
+	t.Helper()
+	dir := filepath.Join(s.dir(), "data")
+	runAs(t, unprivileged(t), exec.CommandContext(t.Context(), filepath.Join(binaries(t), "pg_ctl"), "stop", "-D", dir, "-m", "fast"))
+	return s.serve
 }
 
 // socketDir returns a temporary directory that is removed when the test ends. Paths from t.TempDir can exceed
@@ -83,7 +95,7 @@ func socketDir(t testing.TB) string {
 }
 
 func serverAt(dir, port string) *Server {
-	return &Server{url.URL{
+	return &Server{admin: url.URL{
 		Scheme: "postgres", User: url.User("postgres"), Path: "/postgres",
 		RawQuery: url.Values{"host": {dir}, "port": {port}}.Encode(),
 	}}

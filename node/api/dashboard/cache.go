@@ -21,7 +21,6 @@ var errUnavailable = errors.New("cache is busy or backing off after a failed loa
 // overload the node or the database. Cache hits never wait for a load. It is safe for concurrent use.
 type cache[T any] struct {
 	maxWait time.Duration // how long to wait for other loads to finish
-	backoff time.Duration // how long to suspend loading after a failure
 	entries *lru.Cache[view, cacheEntry[T]]
 	loading chan struct{} // semaphore held during a load; guards retryAt
 	retryAt time.Time
@@ -32,9 +31,9 @@ type cacheEntry[T any] struct {
 	expires time.Time
 }
 
-func newCache[T any](maxWait, backoff time.Duration) *cache[T] {
+func newCache[T any](maxWait time.Duration) *cache[T] {
 	entries, _ := lru.New[view, cacheEntry[T]](maxViews) // fails only for a size below 1
-	return &cache[T]{maxWait: maxWait, backoff: backoff, entries: entries, loading: make(chan struct{}, 1)}
+	return &cache[T]{maxWait: maxWait, entries: entries, loading: make(chan struct{}, 1)}
 }
 
 // get returns the cached value for v. On a miss, it calls load and caches the result for the TTL that load
@@ -56,9 +55,10 @@ func (c *cache[T]) get(v view, load func() (T, time.Duration, error)) (T, error)
 	if time.Now().Before(c.retryAt) {
 		return zero, errUnavailable
 	}
+	start := time.Now()
 	value, ttl, err := load()
-	if err != nil {
-		c.retryAt = time.Now().Add(c.backoff)
+	if err != nil { // spare a slow database, but let the page recover as soon as the headline does
+		c.retryAt = time.Now().Add(max(time.Second, 2*time.Since(start)))
 		return zero, err
 	}
 	c.entries.Add(v, cacheEntry[T]{value: value, expires: time.Now().Add(ttl)})
@@ -88,8 +88,6 @@ const (
 	// The TTL of database results is clamped to this range.
 	minStoredAge = time.Second
 	maxStoredAge = time.Minute
-	// storeBackoff is how long to wait before retrying after a failed database query.
-	storeBackoff = time.Minute
 )
 
 // storeQuery is a cached database query for one section of the page.

@@ -217,8 +217,8 @@ func newPriceAxis(points []store.Candle) priceAxis {
 	lowest := math.Inf(1)
 	highest := 0.0
 	for i := range points {
-		lowest = min(lowest, toFloat(points[i].Low), toFloat(points[i].SeenLow))
-		highest = max(highest, toFloat(points[i].High), toFloat(points[i].SeenHigh))
+		lowest = min(lowest, points[i].Low.Float(), points[i].SeenLow.Float())
+		highest = max(highest, points[i].High.Float(), points[i].SeenHigh.Float())
 	}
 	wanted := max(highest-lowest, highest/minRangeDivisor) / 3
 	step := math.Pow(10, math.Floor(math.Log10(wanted)))
@@ -235,7 +235,7 @@ func newPriceAxis(points []store.Candle) priceAxis {
 }
 
 func (a priceAxis) y(p price.Price) int {
-	return int(math.Round((a.high - toFloat(p)) / (a.high - a.low) * chartHeight))
+	return int(math.Round((a.high - p.Float()) / (a.high - a.low) * chartHeight))
 }
 
 // levels returns the y coordinates and labels of the grid lines, from top to bottom.
@@ -249,12 +249,6 @@ func (a priceAxis) levels() (heights []int, labels []string) {
 		labels = append(labels, groupThousands(text))
 	}
 	return heights, labels
-}
-
-// toFloat converts a price to a float. It loses precision, so use it only for drawing.
-func toFloat(p price.Price) float64 {
-	f, _ := strconv.ParseFloat(p.String(), 64) // can't fail for a decimal
-	return f
 }
 
 // percentOf returns part as a percentage of whole, truncated to one decimal place.

@@ -30,14 +30,27 @@ type devnet struct {
 	process            *exec.Cmd
 }
 
+func newDevnet(t *testing.T, program string) *devnet {
+	t.Helper()
+	d := &devnet{program: program, dir: t.TempDir(), addr: "127.0.0.1:" + strconv.Itoa(cluster.FreePort(t))}
+	d.write(t, "one.csv", "time,close\n2026-01-01T00:00:00Z,2500.25\n")
+	return d
+}
+
+func (d *devnet) write(t *testing.T, name, text string) {
+	t.Helper()
+	check(t, os.WriteFile(filepath.Join(d.dir, name), []byte(text), 0o600))
+}
+
 func (d *devnet) url() string { return "http://" + d.addr + "/" }
 
 // start returns once the devnet has stored a price.
-func (d *devnet) start(t *testing.T, pairs string) {
+func (d *devnet) start(t *testing.T, pairs string, flags ...string) {
 	t.Helper()
 	process := exec.CommandContext(t.Context(), d.program, "devnet", "--data", dataDir, "--api", d.addr,
 		"--prices", "one.csv", "--pairs", pairs, "--nodes", "5", "--interval", "1s", "--flush", "1s",
 		"--duration", "15m") // in case the test is killed
+	process.Args = append(process.Args, flags...)
 	process.Dir, process.Env, process.Stderr = d.dir, []string{"HOME=" + d.dir}, t.Output()
 	check(t, process.Start())
 	t.Cleanup(func() { _ = process.Wait() })
@@ -72,10 +85,7 @@ func TestPageOfRunningDevnet(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			d := &devnet{program: program, dir: t.TempDir(), addr: "127.0.0.1:" + strconv.Itoa(cluster.FreePort(t))}
-			const prices = "time,close\n2026-01-01T00:00:00Z,2500.25\n"
-			check(t, os.WriteFile(filepath.Join(d.dir, "one.csv"), []byte(prices), 0o600))
-			b := browse(t)
+			d, b := newDevnet(t, program), browse(t)
 			d.start(t, "ETH-USD,BTC-USD")
 			b.visit(t, d.url(), 1280, "dark")
 			test(t, b, d)

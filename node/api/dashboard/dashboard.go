@@ -51,20 +51,20 @@ type Options struct {
 func New(n api.Node, o Options) http.Handler {
 	s := &nodeSite{
 		node:    n,
-		pages:   newCache[content](pageWait, 0),
-		rounds:  newCache[content](pageWait, 0),
-		lookups: newCache[content](lookupTimeout, 0),
+		pages:   newCache[content](pageWait),
+		rounds:  newCache[content](pageWait),
+		lookups: newCache[content](lookupTimeout),
 		ranges: storeQuery[priceRange]{
 			name:    "chart",
 			timeout: chartTimeout,
 			read:    readRange,
-			cache:   newCache[*priceRange](chartWait, storeBackoff),
+			cache:   newCache[*priceRange](chartWait),
 		},
 		pairs: storeQuery[storedPairs]{
 			name:    "24h changes",
 			timeout: pairsTimeout,
 			read:    readPairs,
-			cache:   newCache[*storedPairs](pairsTimeout, storeBackoff),
+			cache:   newCache[*storedPairs](pairsTimeout),
 		},
 	}
 	return newHandler(o, s.page, func() price.Pair { return s.node.Pairs()[0] })
@@ -129,7 +129,7 @@ func (s *nodeSite) lookUp(
 // NewBootstrap returns a handler for a bootstrap node's status page, which shows the node's health checks and
 // the paragraphs returned by text.
 func NewBootstrap(n api.Checker, version string, text func() []string) http.Handler {
-	pages := newCache[content](pageWait, 0)
+	pages := newCache[content](pageWait)
 	page := func(_ *http.Request, f *files) (content, error) {
 		return cachedPage(pages, view{}, func() (content, error) {
 			return f.render("bootstrap.html", newBootstrapPage(n, text(), f.frame))

@@ -121,8 +121,7 @@ func pieces(text string) (list []piece) {
 }
 
 // priceFormat is the number of decimal places used for every price of a pair on a page. It is derived from
-// the signed prices only, so they are never rounded, and a source that reports many decimals does not affect
-// the rest of the page.
+// the signed prices only, so a source that reports many decimals does not affect the rest of the page.
 type priceFormat int
 
 // minDecimals is the fewest decimal places shown, even for whole numbers.
@@ -138,7 +137,7 @@ func (f priceFormat) Price(p price.Price) string {
 
 // Exact returns p at full precision if the format would round it, and "" otherwise.
 func (f priceFormat) Exact(p price.Price) string {
-	if f.fit(p) == f {
+	if p.Places() <= int(f) {
 		return ""
 	}
 	return p.String()
@@ -147,8 +146,12 @@ func (f priceFormat) Exact(p price.Price) string {
 // IsLong reports whether p is too wide to share a line on a phone screen.
 func (f priceFormat) IsLong(p price.Price) bool { return len(f.Price(p)) > len("1,234,567.00") }
 
-// fit widens the format, if necessary, to show p without rounding.
-func (f priceFormat) fit(p price.Price) priceFormat { return max(f, priceFormat(p.Places())) }
+// fit widens the format, if necessary, to show p with up to ten significant digits. An average or a converted price has
+// 17, which don't fit on a phone. Only the page of its proof shows them all.
+func (f priceFormat) fit(p price.Price) priceFormat {
+	digits := len(strings.TrimLeft(strings.Replace(p.String(), ".", "", 1), "0"))
+	return max(f, priceFormat(p.Places()-max(0, digits-10)))
+}
 
 // formatOfPage returns a format that fits the pair's signed prices on the page.
 func formatOfPage(latest *history.Latest, rounds []history.Round, shown *priceRange) priceFormat {

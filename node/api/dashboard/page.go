@@ -106,11 +106,11 @@ func newNodePage(ctx context.Context, n api.Node, v view, stored storedData, f f
 		limit = stored.prices.roundsToAdd(policy.Interval, now)
 	}
 	rounds, hasRounds := readRounds(ctx, n, v.pair, limit)
-	listed := rounds[:min(len(rounds), shownRounds)]
+	listed := withMissed(rounds, v.pair, &policy)
 	shown := shownRange(v, stored.prices, rounds)
 	format := formatOfPage(&latest, listed, shown)
 	current := newPriceView(latest, n.MadeUp(v.pair), format, &policy, now)
-	tables := roundTables{v.pair, format, &network}
+	tables := roundTables{v.pair, format, &network, policy.Limits[v.pair].Cap}
 	table := tables.memberTable(rounds)
 	if table.Margin != nil && table.Margin.Failures < 0 && slices.ContainsFunc(report.Checks, reportsLostQuorum) {
 		table.Margin = nil

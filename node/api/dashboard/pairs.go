@@ -91,6 +91,7 @@ type pairRow struct {
 	Price  string
 	Stale  bool
 	Halted bool
+	Capped bool
 	MadeUp bool
 	Change change    // zero if unknown
 	Since  time.Time // time of the pair's first price, if it is later than pairList.Since
@@ -123,6 +124,7 @@ func newPairList(
 		list.Rows[i] = pairRow{
 			Pair:   pair,
 			Price:  pairFormat.Price(newest.Price),
+			Capped: policy.Limits[pair].Cap.IsReachedBy(newest.Price, newest.Time),
 			Stale:  stale && !newest.Price.IsZero(),
 			Halted: latest[i].Halted,
 			MadeUp: n.MadeUp(pair),
@@ -164,15 +166,15 @@ func sparkline(points []store.Point) string {
 		return ""
 	}
 	byPrice := func(a, b store.Point) int { return a.Price.Compare(b.Price) }
-	low := toFloat(slices.MinFunc(points, byPrice).Price)
-	high := toFloat(slices.MaxFunc(points, byPrice).Price)
+	low := slices.MinFunc(points, byPrice).Price.Float()
+	high := slices.MaxFunc(points, byPrice).Price.Float()
 	height := max(high-low, high/minRangeDivisor)
 	middle := (low + high) / 2
 	length := points[len(points)-1].Time.Sub(points[0].Time)
 	var line []string
 	for _, p := range points {
 		x := sparklineWidth * p.Time.Sub(points[0].Time).Seconds() / length.Seconds()
-		y := sparklineHeight * (0.5 - (toFloat(p.Price)-middle)/height)
+		y := sparklineHeight * (0.5 - (p.Price.Float()-middle)/height)
 		line = append(line, fmt.Sprintf("%.0f %.0f", x, y))
 	}
 	return polyline(line)

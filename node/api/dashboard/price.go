@@ -16,6 +16,7 @@ import (
 type priceView struct {
 	history.Latest // Price is zero if there is none yet
 	MadeUp         bool
+	Capped         bool
 	Format         priceFormat
 	Today          bool   // observed today (UTC), so the date can be omitted
 	Position       int    // position of the price between Lowest and Highest, 0 to 1000
@@ -31,6 +32,7 @@ func newPriceView(
 	return priceView{
 		Latest:   latest,
 		MadeUp:   madeUp,
+		Capped:   policy.Limits[latest.Pair].Cap.IsReachedBy(latest.Price, latest.RoundTime.Time),
 		Format:   format,
 		Today:    latest.Proof.ObservedTime.Truncate(day).Equal(now.Truncate(day)),
 		Position: positionInBand(&latest),
@@ -42,12 +44,12 @@ func newPriceView(
 }
 
 func positionInBand(latest *history.Latest) int {
-	lowest := toFloat(latest.Lowest)
-	width := toFloat(latest.Highest) - lowest
+	lowest := latest.Lowest.Float()
+	width := latest.Highest.Float() - lowest
 	if width <= 0 {
 		return 500
 	}
-	return int(math.Round(1000 * (toFloat(latest.Price) - lowest) / width))
+	return int(math.Round(1000 * (latest.Price.Float() - lowest) / width))
 }
 
 func describeNext(policy *consensus.Policy, pair price.Pair, now time.Time) string {

@@ -42,9 +42,12 @@ func (c checks) Boxes() (boxes []problem) {
 	return boxes
 }
 
-// particulars returns what follows the heading in a check's detail.
-func particulars(c health.Check) string {
-	return strings.TrimPrefix(c.Detail[len(c.Heading()):], ": ")
+// particulars returns what follows the heading in a check's detail, with a line for each item of a list.
+func particulars(c health.Check) []string {
+	if _, text, found := strings.Cut(c.Detail, ": "); found {
+		return strings.Split(truncate(text), "; ")
+	}
+	return nil
 }
 
 // reportsLostQuorum reports whether a check says that prices have no quorum.

@@ -27,6 +27,7 @@ type proofPage struct {
 	Stored     bool
 	IsDemo     bool
 	MadeUp     bool
+	Capped     bool
 	Quorum     int
 	Open       bool   // the network has no roster
 	Fault      string // why the row is invalid; empty if it is valid
@@ -72,15 +73,19 @@ func renderProof(ctx context.Context, n api.Node, id signing.Digest, f *files) (
 	page := proofPage{
 		frame:   f.frame,
 		Row:     row,
-		Format:  minDecimals.fit(row.Price),
+		Format:  max(minDecimals, priceFormat(row.Price.Places())),
 		Network: policy.Network,
 		Stored:  stored,
 		IsDemo:  isDemo(n),
 		MadeUp:  n.MadeUp(row.Pair),
+		Capped:  policy.Limits[row.Pair].Cap.IsReachedBy(row.Price, row.RoundTime.Time),
 		Quorum:  policy.In(row.Round()).Quorum,
 		Open:    policy.Open(),
 	}
 	page.Title = string(row.Pair) + " at " + input.FormatTime(row.RoundTime.Time) + " · " + policy.Network
+	if !stored { // the page updates until it is
+		page.Time = time.Now().UTC()
+	}
 	if err := policy.Verifier().Verify(&row); err != nil {
 		page.Fault, page.NoQuorum = err.Error(), errors.Is(err, global.ErrQuorum)
 	}
@@ -94,7 +99,7 @@ func (p *proofPage) Pair() price.Pair { return p.Row.Pair }
 // addNodes lists the round's members, and any other node that observed or signed the price.
 func (p *proofPage) addNodes(ctx context.Context, n api.Node, policy *consensus.Policy) {
 	network := n.Report().Network
-	tables := roundTables{p.Row.Pair, p.Format, &network}
+	tables := roundTables{pair: p.Row.Pair, format: p.Format, network: &network}
 	rounds, err := n.Rounds(ctx, history.Query{Pair: p.Row.Pair, Round: new(p.Row.Round())})
 	if err != nil {
 		faultlog.Record(ctx, "status page: load round", err)

@@ -121,7 +121,7 @@ func renderRound(n api.Node, v view, r *history.Round, f *files) (content, error
 		latest, _ := n.Latest(v.pair) // only its decimals matter
 		latest.Pair = v.pair
 		format := formatOfPage(&latest, []history.Round{*r}, &priceRange{})
-		data.round = roundTables{v.pair, format, &network}.round(r)
+		data.round = roundTables{v.pair, format, &network, policy.Limits[v.pair].Cap}.round(r)
 	}
 	data.Pair = v.pair
 	data.Title = fmt.Sprintf("%s round %s · %s", v.pair, input.FormatTime(data.Start), policy.Network)

@@ -32,6 +32,7 @@ type round struct {
 	Attempts []attempt
 	Sources  *history.PairSources // responses from this node's sources; nil if unknown
 	Flagged  []observer           // the members that have a Flag in any attempt
+	Capped   bool
 
 	// A run of identical rounds is collapsed into its newest one.
 	IsRepeat bool // the round is in a run, but isn't its newest
@@ -109,6 +110,21 @@ type roundTables struct {
 	pair    price.Pair
 	format  priceFormat
 	network *health.Network
+	limit   price.Cap
+}
+
+// withMissed returns the newest shownRounds rounds, including those of which the node has no record.
+func withMissed(rounds []history.Round, pair price.Pair, policy *consensus.Policy) (all []history.Round) {
+	for len(rounds) > 0 && len(all) < shownRounds {
+		if n := len(all); n > 0 && all[n-1].RoundTime.Sub(rounds[0].RoundTime.Time) >= 2*policy.Interval {
+			missed := policy.RoundAt(all[n-1].RoundTime.Add(-time.Second))
+			result := history.Price{Pair: pair, State: history.Missing, Reason: "this node missed the round, and knows no price from it"}
+			all = append(all, history.Round{Round: missed, RoundTime: consensus.Time{Time: missed.Start()}, Prices: []history.Price{result}})
+		} else {
+			all, rounds = append(all, rounds[0]), rounds[1:]
+		}
+	}
+	return all
 }
 
 // list builds the rounds, newest first, and marks the runs among them.
@@ -132,7 +148,7 @@ func (t roundTables) list(rounds []history.Round) []round {
 // signed isn't among them, because that differs between any two healthy rounds.
 func (t roundTables) traits(r *round) map[string]bool {
 	// Only a signed price has observers, and it doesn't matter whether it is stored yet.
-	traits := map[string]bool{fmt.Sprint(r.Outcome(), r.Reason, r.Observers): true}
+	traits := map[string]bool{fmt.Sprint(r.Outcome(), r.Reason, r.Observers, r.Capped): true}
 	takeTurns := len(t.network.Members) > consensus.MaxSigners
 	for _, a := range r.Attempts {
 		for _, o := range a.Observers {
@@ -160,6 +176,7 @@ func (t roundTables) round(r *history.Round) round {
 	slices.SortStableFunc(flagged, func(a, b observer) int { return compareNodes(a.Node, b.Node) })
 	flagged = slices.CompactFunc(flagged, func(a, b observer) bool { return a.Node == b.Node })
 	shown := round{Price: result, Format: t.format, Start: r.RoundTime.Time, Sources: t.sources(r), Attempts: attempts, Flagged: flagged}
+	shown.Capped = result.Price != nil && t.limit.IsReachedBy(*result.Price, shown.Start)
 	return shown
 }
 

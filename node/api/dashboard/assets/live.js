@@ -9,9 +9,20 @@
   const probeTimeout = 3000 // ms
   let heard = new Date()
 
-  // What the reader has folded or unfolded stays so.
+  // What the reader has folded or unfolded stays so, whether by a click or by the browser's search.
+  const served = new WeakMap()
+  const rememberFolds = () => document.querySelectorAll('details').forEach(fold => served.set(fold, fold.open))
+  const markFolds = () => document.querySelectorAll('details').forEach(fold => {
+    if (fold.open !== served.get(fold)) fold.setAttribute('data-folded-by-reader', '')
+  })
+  rememberFolds()
+
+  // navigator.clipboard is missing on a page that comes over plain HTTP from another machine.
   document.addEventListener('click', event => {
-    event.target.closest('summary')?.parentElement.setAttribute('data-folded-by-reader', '')
+    const button = event.target.closest('.copy')
+    if (!button) return
+    getSelection().selectAllChildren(button.nextElementSibling)
+    if (document.execCommand('copy')) button.textContent = 'Copied'
   })
 
   // copyAttributes makes the attributes of an element those of another one.
@@ -108,7 +119,9 @@
     if (assets(fresh) !== assets(document)) return location.reload() // the node runs another version
     title = fresh.title
     fillURLs(fresh)
+    markFolds()
     patch(document.body, fresh.body)
+    rememberFolds()
     heard = new Date()
     showConnected()
     document.dispatchEvent(new Event('updated'))
