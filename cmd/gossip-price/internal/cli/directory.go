@@ -32,6 +32,18 @@ func ReadDirectory(path string) (*Directory, error) {
 	return &d, nil
 }
 
+// ReadPricing returns the settings in a directory that decide which pairs the network signs, and how.
+func ReadPricing(dir string) (config.Defaults, error) {
+	settings, err := org.ReadSettings(dir, append(config.Tagged("pricing"), "GP_FEEDS")...)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", global.ErrUsage, err)
+	}
+	if file := settings["GP_FEEDS"]; file != "" && !filepath.IsAbs(file) {
+		settings["GP_FEEDS"] = filepath.Join(dir, file)
+	}
+	return settings, nil
+}
+
 // ExpandSigners replaces a directory in --signers with its roster, and makes its settings the defaults of --network,
 // --quorum, --interval and --heartbeat. The result is empty if --signers is not a directory.
 func ExpandSigners(f *pflag.FlagSet) (*Directory, error) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -114,13 +113,8 @@ func readConfig(dir string) (cfg config.Config, err error) {
 	fromEnv, settings := append(config.Tagged("pricing"), "GP_FEEDS"), map[string]string{}
 	if dir == "" {
 		fromEnv = append(fromEnv, config.Tagged("public")...)
-	} else {
-		if settings, err = org.ReadSettings(dir, fromEnv...); err != nil {
-			return cfg, fmt.Errorf("%w: %w", global.ErrUsage, err)
-		}
-		if file := settings["GP_FEEDS"]; file != "" && !filepath.IsAbs(file) {
-			settings["GP_FEEDS"] = filepath.Join(dir, file)
-		}
+	} else if settings, err = cli.ReadPricing(dir); err != nil {
+		return cfg, err
 	}
 	for _, name := range fromEnv {
 		settings[name] = cmp.Or(settings[name], os.Getenv(name))
