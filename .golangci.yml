@@ -290,7 +290,7 @@ linters:
             *key,
           ]
         tools:
-          files: ["${base-path}/node/{doctor,devnet}/**", "${base-path}/deploy/contracts/demo/**", "!$test"]
+          files: ["${base-path}/node/{doctor,devnet,backtest,watch}/**", "${base-path}/deploy/contracts/demo/**", "!$test"]
           deny:
             - {pkg: github.com/gossip-price/gossip-price/test, desc: only tests may use it}
         commands: # only they parse flags

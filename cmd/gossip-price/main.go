@@ -23,6 +23,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/backtest"
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/contract"
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/inspect"
@@ -136,7 +137,8 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 		read.PricesCommand(env), read.CandlesCommand(env), read.PairsCommand(env),
 		inspect.StatusCommand(env), inspect.WhyCommand(env), contract.CalldataCommand(env))
 	addGroup(root, "check", "Check:",
-		verify.Command(env), inspect.DoctorCommand(env), inspect.HealthcheckCommand(), p.versionCommand())
+		verify.Command(env), contract.WatchCommand(env), backtest.Command(env),
+		inspect.DoctorCommand(env), inspect.HealthcheckCommand(), p.versionCommand())
 	addGroup(root, "operate", "Operate:",
 		operate.OrgCommand(env), contract.Command(env), operate.KeygenCommand(env),
 		operate.ConfigCommand(env), operate.MigrateCommand(env), prune.Command(env), operate.ComposeCommand(env))

@@ -35,7 +35,8 @@ type stopRule struct {
 func stopRuleOf(c *cobra.Command) stopRule {
 	follow, _ := c.Flags().GetBool("follow") // false for a command without the flag
 	watch, _ := c.Flags().GetBool("watch")
-	if follow || watch || c.Name() == "replay-prices" {
+	isWatcher := c.Name() == "watch" && !c.Flags().Changed("once") && !c.Flags().Changed("json")
+	if follow || watch || isWatcher || c.Name() == "replay-prices" {
 		return stopRule{grace: shortGrace, cleanExit: true}
 	}
 	switch c.CommandPath() {

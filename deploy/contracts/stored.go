@@ -123,10 +123,3 @@ func timeOf(seconds uint64) time.Time {
 	}
 	return time.Unix(int64(seconds), 0).UTC()
 }
-
-// FeedDecimals returns the number of decimals in a feed's answers.
-func (d *Deployed) FeedDecimals(ctx context.Context, feed signing.Address) (int, error) {
-	var decimals uint8
-	err := (&viewer{d.chain, common.Address(feed), priceFeedABI()}).call(ctx, nil, &decimals, "decimals")
-	return int(decimals), err
-}

@@ -804,3 +804,68 @@ groups:
             the roster is at fault. If only the `price` check warns, run it on each source, and fix or replace any
             that is stale. If the network uses GP_DEVIATIONTHRESHOLD, give every mirror its `--heartbeat`.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#mirrorstalled
+
+  # Scrape the watcher in a job whose name starts with gossip-price, so that NodeDown covers it too.
+  - name: gossip-price-watch
+    rules:
+      # The watcher has already waited for as long as a healthy price may lag.
+      - alert: FeedFailing
+        expr: |-
+          gossip_price_watch_failing == 1
+        for: 0s
+        keep_firing_for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Consumers of {{ $labels.pair }} get a wrong or stale price, or none'
+          description: >-
+            A watcher finds a feed's price missing, paused, too old or too far from the market.
+          action: >-
+            Run `gossip-price status --url http://{{ $labels.instance }}` for the cause. If you operate the feed,
+            check your relays, and pause a wrong price.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#feedfailing
+
+      - alert: ChainStalled
+        expr: |-
+          gossip_price_watch_check{name="chain"} == 2
+        for: 1m
+        keep_firing_for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Watcher {{ $labels.instance }} sees no new blocks'
+          description: >-
+            The chain or a watcher's RPC provider has stalled.
+          action: >-
+            Run `gossip-price status --url http://{{ $labels.instance }}`, and compare its block with another
+            provider's.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#chainstalled
+
+      - alert: ContractChanged
+        expr: |-
+          gossip_price_watch_check{name="signers"} == 2 or gossip_price_watch_check{name="owner"} == 1
+        for: 0s
+        keep_firing_for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The contract fails the {{ $labels.name }} check of watcher {{ $labels.instance }}'
+          description: >-
+            A contract's signers differ from the roster, or it has a new owner or guardian.
+          action: >-
+            Run `gossip-price status --url http://{{ $labels.instance }}` for the addresses. Unless the operators
+            confirm the change, stop relying on the contract.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#contractchanged
+
+      - alert: WatcherBlind
+        expr: |-
+          max by (job, network, instance) (gossip_price_watch_check) == 3
+          unless on (job, network, instance) gossip_price_watch_check{name="chain"} == 2
+        for: 5m
+        keep_firing_for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Watcher {{ $labels.instance }} has no evidence that prices are right'
+          description: >-
+            A watcher's RPC provider or sources fail, so a wrong price would go unnoticed.
+          action: >-
+            Run `gossip-price status --url http://{{ $labels.instance }}` for the cause, and compare the feed with an
+            exchange yourself.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#watcherblind

@@ -1022,3 +1022,40 @@ tests:
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="b", pair="ETH-USD", step="verified"}', values: '0+60x30'}
     promql_expr_test:
       - {expr: 'max_over_time(ALERTS{alertstate="firing", alertname!="NoTargets"}[30m])', eval_time: 30m}
+  - name: 'watchers tell a fault from a lack of evidence'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_watch_failing{instance="a", pair="ETH-USD"}', values: '0x2 1x9'}
+      - {series: 'gossip_price_watch_failing{instance="a", pair="BTC-USD"}', values: '0x12'}
+      - {series: 'gossip_price_watch_check{instance="stalled", name="chain"}', values: '0x2 2x9'}
+      - {series: 'gossip_price_watch_check{instance="stalled", name="signers"}', values: '0x2 3x9'}
+      - {series: 'gossip_price_watch_check{instance="blind", name="chain"}', values: '0x2 3x9'}
+      - {series: 'gossip_price_watch_check{instance="blind", name="signers"}', values: '0x2 3x9'}
+      - {series: 'gossip_price_watch_check{instance="signers", name="signers"}', values: '0x2 2x9'}
+      - {series: 'gossip_price_watch_check{instance="owner", name="owner"}', values: '0x2 1x9'}
+    promql_expr_test:
+      - expr: 'count by (pair) (ALERTS{alertname="FeedFailing", alertstate="firing"})'
+        eval_time: 2m
+      - expr: 'count by (pair) (ALERTS{alertname="FeedFailing", alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{pair="ETH-USD"}', value: 1}
+      - expr: 'count by (instance) (ALERTS{alertname="ChainStalled", alertstate="firing"})'
+        eval_time: 3m
+      - expr: 'count by (instance) (ALERTS{alertname="ChainStalled", alertstate="firing"})'
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{instance="stalled"}', value: 1}
+      - expr: 'count by (instance) (ALERTS{alertname="ContractChanged", alertstate="firing"})'
+        eval_time: 2m
+      - expr: 'count by (instance) (ALERTS{alertname="ContractChanged", alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{instance="signers"}', value: 1}
+          - {labels: '{instance="owner"}', value: 1}
+      - expr: 'count by (instance) (ALERTS{alertname="WatcherBlind", alertstate="firing"})'
+        eval_time: 7m
+      - expr: 'count by (instance) (ALERTS{alertname="WatcherBlind", alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{instance="blind"}', value: 1}

@@ -25,3 +25,6 @@ scrape_configs:
   - job_name: gossip-price-mirror
     static_configs:
       - targets: []
+  - job_name: gossip-price-watch
+    static_configs:
+      - targets: []

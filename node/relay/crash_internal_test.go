@@ -18,6 +18,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
+	"github.com/gossip-price/gossip-price/node/watch"
 	"github.com/gossip-price/gossip-price/test/crises"
 	"github.com/gossip-price/gossip-price/test/forge"
 	"github.com/gossip-price/gossip-price/test/simulation"
@@ -44,7 +45,8 @@ type moment struct {
 }
 
 // Four nodes with the onchain preset read seven scattered exchanges. Two relays with the guide's limits push their
-// prices while the base fee rises twentyfold, and one relay is killed at the bottom of the crash.
+// prices while the base fee rises twentyfold, and one relay is killed at the bottom of the crash. Two watchers must
+// stay quiet, although one of them can't reach Binance and OKX.
 func TestCrashReachesConsumersInTime(t *testing.T) { //nolint:paralleltest // simulation.Run changes GOMAXPROCS
 	skip.UnlessSlow(t)
 	t.Log("\n| Block time | Moves | On time | Median delay | 95th percentile | Longest | Transactions | Reverted | Cost |" +
@@ -52,13 +54,7 @@ func TestCrashReachesConsumersInTime(t *testing.T) { //nolint:paralleltest // si
 	for _, blockTime := range []time.Duration{ethereumBlock, 2 * time.Second} {
 		m := newFeeMarket(t, calmBaseFee)
 		simulation.Run(t, 4, func(n *simulation.Network) {
-			n.Settings.Network, n.Log = "test", slog.LevelError+1
-			n.UsePreset()
-			m.open(n.T, blockTime)
-			maxAge := uint32((n.Settings.FetchPriceInterval + time.Minute).Seconds())
-			_, err := m.contract.Transact(m.owner, "configure", n.Settings.Signers, uint8(3), maxAge)
-			m.check(err)
-			m.wait(blockTime)
+			m.openFor(n, blockTime)
 			limits := func(o *Options) {
 				o.Others, o.MaxFee, o.MaxSpend = forge.Addresses(m.payers[:2]), 300*gwei, big.NewInt(5*params.Ether)
 			}
@@ -83,6 +79,17 @@ func TestCrashReachesConsumersInTime(t *testing.T) { //nolint:paralleltest // si
 	}
 }
 
+// openFor gives a network the preset, and a contract.
+func (m *feeMarket) openFor(n *simulation.Network, blockTime time.Duration) {
+	n.Settings.Network, n.Log = "test", slog.LevelError+1
+	n.UsePreset()
+	m.open(n.T, blockTime)
+	maxAge := uint32((n.Settings.FetchPriceInterval + time.Minute).Seconds())
+	_, err := m.contract.Transact(m.owner, "configure", n.Settings.Signers, uint8(3), maxAge)
+	m.check(err)
+	m.wait(blockTime)
+}
+
 // runCrash plays a crash. Sockets would stop virtual time, so it hands each relay its node's prices once a second.
 func (m *feeMarket) runCrash(n *simulation.Network, relays []*running) (moments []moment) {
 	crash, start := crises.Crash(1, crashLength), time.Now().Add(2*time.Minute)
@@ -100,6 +107,7 @@ func (m *feeMarket) runCrash(n *simulation.Network, relays []*running) (moments 
 	n.StartAll()
 	var now moment
 	var peak int64
+	var watchers []*watch.Watcher
 	for ; time.Since(start) < crashLength+2*time.Minute; m.wait(time.Second) {
 		elapsed := time.Since(start)
 		if elapsed == crashLength/2 {
@@ -126,6 +134,14 @@ func (m *feeMarket) runCrash(n *simulation.Network, relays []*running) (moments 
 		if elapsed >= 0 {
 			if elapsed == 0 {
 				relays[0].expectReady("before the crash")
+				blocked := n.Settings
+				blocked.Sources = blocked.Sources[:5]
+				watchers = append(watchers, m.watch(n.Settings, n.Exchanges, m.newRPC()), m.watch(blocked, n.Exchanges, m.newRPC()))
+			}
+			for i, w := range watchers {
+				if found := complaints(w); found != "" && elapsed > time.Second {
+					m.t.Fatalf("%s into the crash, watcher %d says %s, want nothing", elapsed, i+1, found)
+				}
 			}
 			_, median, _ := sample().Range()
 			now.market, now.readable = quote{time.Now(), median}, m.readable()

@@ -13,11 +13,13 @@ import (
 // blocksNotRunByScripts lists the code blocks that none of the scripts runs, each with the reason.
 func blocksNotRunByScripts() map[string]string {
 	return map[string]string{
-		"go install":                 "follow.sh installs the binary as the deployment guide does",
-		"go test ./...":              "these are the steps of .ci/run",
-		"systemctl enable":           "needs systemd as PID 1; follow.sh runs the node the way the unit does",
-		"export GP_RELAYRPC":         "needs a chain; test/onchain runs a relay against anvil",
-		"docker compose --profile m": "needs images from a registry; scripts/lint.sh checks their configuration",
+		"go install":              "follow.sh installs the binary as the deployment guide does",
+		"go test ./...":           "these are the steps of .ci/run",
+		"systemctl enable":        "needs systemd as PID 1; follow.sh runs the node the way the unit does",
+		"export GP_RELAYRPC":      "needs a chain; test/onchain runs a relay against anvil",
+		"gossip-price watch acme": "needs a chain; services.sh runs the watcher against anvil",
+		"gossip-price org new acme --preset onchain\ngossip-price backtest": "TestBacktestGuideIsUpToDate runs it",
+		"docker compose --profile m":                                        "needs images from a registry; scripts/lint.sh checks their configuration",
 
 		"cp deploy/nginx/":                   "changes the system's nginx; test/public runs its own with this file",
 		"nginx -t":                           "needs systemd as PID 1; test/public starts nginx directly",

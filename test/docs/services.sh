@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Follows "Run as a service" in docs/guides/relay.md and mirror.md, against a devnet and anvil. It runs two relays
-# and a mirror under Compose, and the same under systemd.
+# Follows "Run as a service" in docs/guides/relay.md, mirror.md and watch.md, against a devnet and anvil. It runs two
+# relays, a mirror and a watcher under Compose, and the same under systemd.
 # usage: test/docs/services.sh
 #
 # scripts/compose-e2e.sh runs it. To run it alone, you need a Docker engine, the image $GOSSIP_PRICE_IMAGE, and
@@ -14,7 +14,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 unset "${!GP_@}" "${!COMPOSE_@}"
 export DOCKER_CONFIG=${DOCKER_CONFIG:-$HOME/.docker} # as_operator changes HOME
 
-readonly REPO=$PWD PORTS=$((23000 + RANDOM % 100 * 10)) SECRET=key-of-the-rpc
+readonly REPO=$PWD PORTS=$((23000 + RANDOM % 50 * 20)) SECRET=key-of-the-rpc
 readonly OWNER=0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266 # anvil signs for this account
 
 # A service is called MANAGER-KIND-NUMBER, such as systemd-relay-1.
@@ -25,6 +25,7 @@ work=   # the operator's home directory
 host=   # an address of this machine that the containers can reach
 devnet= # PID
 anvil=  # PID
+market= # PID of the watchers' exchanges
 
 kind() { cut -d- -f2 <<<"$1"; }
 name() { echo "$1-$$"; } # unique, because it names a Compose project
@@ -54,7 +55,7 @@ as_operator() {
 # block_for prints a block of a guide with a service's own name and addresses: block_for SERVICE FILE TEXT
 block_for() {
   block "$REPO/$2" "$3" | sed -E "s/mainnet/$(name "$1")/g; s/(mirror[-@/])acme/\\1$(name "$1")/g
-    s/127.0.0.1:90[12]0/127.0.0.1:${port[$1]}/; s|https://RPC|http://$host:$((PORTS + 1))/?key=$SECRET|
+    s/127.0.0.1:90[123]0/127.0.0.1:${port[$1]}/; s|https://RPC|http://$host:$((PORTS + 1))/?key=$SECRET|
     s|http://10.0.0.7:9000,.*|http://$host:$PORTS|; s|https://alpha.example.*example|http://$host:$PORTS --since 1d|"
 }
 
@@ -83,6 +84,8 @@ start_network() {
   devnet=$!
   anvil --host "$host" --port $((PORTS + 1)) --block-time 1 --silent &
   anvil=$!
+  gossip-price replay-prices --addr "$host:$((PORTS + 19))" >/dev/null 2>&1 &
+  market=$!
   wait_for 60 "the devnet is ready" devnet_is_ready
   wait_for 60 "anvil responds" rpc eth_chainId >/dev/null
   install -D -t "$work/acme" "$work/devnet/roster.txt"
@@ -100,7 +103,7 @@ deploy() {
     --url "http://$host:$PORTS" --feeds-for all --data 2>/dev/null) || true # it fails until the call is sent
   rpc eth_sendTransaction "{\"from\": \"$OWNER\", \"to\": \"$contract\", \"data\": \"${data:?}\"}" >/dev/null
   rpc evm_mine >/dev/null
-  echo "$contract"
+  tee "$work/contract" <<<"$contract"
 }
 
 # installation prints the guide's commands that install and start a service.
@@ -110,6 +113,8 @@ installation() {
     compose-relay-*) block_for "$1" docs/guides/relay.md 'install -D' ;;
     systemd-mirror-*) block_for "$1" docs/guides/mirror.md 'id gossip-price-mirror' ;;
     compose-mirror-*) block_for "$1" docs/guides/mirror.md 'install -D' ;;
+    systemd-watch-*) block_for "$1" docs/guides/watch.md 'id gossip-price-watch' ;;
+    compose-watch-*) block_for "$1" docs/guides/watch.md 'install -D' ;;
   esac
 }
 
@@ -119,6 +124,11 @@ install_service() {
   case $1 in
     *-relay-*) block_for "$1" docs/guides/relay.md "GP_RELAYRPC='" | sed "s/=0x[.][.]/=$(deploy)/" ;;
     *-mirror-*) block_for "$1" docs/guides/mirror.md MIRROR_FLAGS= ;;
+    *-watch-*) # its market is another part of the recording
+      block_for "$1" docs/guides/watch.md "GP_RELAYRPC='" |
+        sed "s/=0x[.][.]/=$(<"$work/contract")/; s/--owner 0x[.][.]/--owner $OWNER --max-gap 50%/"
+      echo "GP_PRICEURL=http://$host:$((PORTS + 19))"
+      ;;
   esac >"$settings"
   ! grep -E 'https:|example|//10[.]0[.]0[.][78]:9000' "$settings" || die "$1 would contact a placeholder of the guide"
   if [[ $1 == compose-* ]]; then # don't wait a minute for each health check
@@ -167,10 +177,11 @@ has_logged() { log "$1" | grep -F "$2" >/dev/null; }
 await_log() { wait_for 60 "$1 logs '$2'" has_logged "$1" "$2"; }
 install_roster() { as_operator "$1" "$(installation "$1" | grep '^install -D')"; }
 
-# state prints what a restart must keep: a relay's address and today's spending, or a mirror's rows.
+# state prints what a restart must keep: a relay's address and today's spending, a watcher's price or a mirror's rows.
 state() {
   case $1 in
     *-relay-*) address "$1" && curl -fsS "$(api "$1")/metrics" | grep -E '^gossip_price_relay_spent [0-9.]*[1-9]' ;;
+    *-watch-*) curl -fsS "$(api "$1")/metrics" | grep '^gossip_price_watch_price' ;;
     *-mirror-*) gossip-price prices --url "$(api "$1")" --all --json | grep ETH-USD ;;
   esac
 }
@@ -219,7 +230,7 @@ clean_up() {
   trap - EXIT
   [ "$status" = 0 ] || each - show_log
   each compose remove
-  for pid in $devnet $anvil; do kill "$pid" || true; done
+  for pid in $devnet $anvil $market; do kill "$pid" || true; done
   halt_systemd
   wait
   rm -rf "$work"
@@ -236,13 +247,13 @@ main() {
   need_anvil
   mkdir "$work/deploy"
   cp -r deploy/compose deploy/systemd "$work/deploy"
-  services=(compose-{relay-1,relay-2,mirror-1})
+  services=(compose-{relay-1,relay-2,mirror-1,watch-1})
   if boot_systemd operator "$work" "$work/systemd.log"; then
-    services+=(systemd-{relay-1,relay-2,mirror-1})
+    services+=(systemd-{relay-1,relay-2,mirror-1,watch-1})
     printf '[Service]\nStandardOutput=append:/home/operator/%%N.log\n' | # the sandbox has no journal
       in_sandbox install -D -m 0644 /dev/stdin /etc/systemd/system/service.d/log.conf
   else
-    skipped "the relay's and the mirror's systemd units, because systemd can't be started here"
+    skipped "the systemd units of the relay, the mirror and the watcher, because systemd can't be started here"
   fi
   for service in "${services[@]}"; do port[$service]=$((PORTS + 2 + ${#port[@]})); done
   host=$(ip -json -4 address show docker0 | jq -er '.[0].addr_info[0].local')
@@ -259,9 +270,9 @@ main() {
   each - await_log 'roster reloaded'
 
   # Without the devnet, a service can't push or copy anything again, so only its data directory restores its state.
-  kill "$devnet"
-  wait "$devnet"
-  devnet=
+  kill "$devnet" "$market"
+  wait "$devnet" "$market"
+  devnet='' market=''
   each - becomes unhealthy
   each - remember
   each - stop_and_start

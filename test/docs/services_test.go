@@ -12,7 +12,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// These tests compare the relay's and the mirror's service files with a node's. services.sh runs them.
+// These tests compare the service files of the relay, the mirror and the watcher with a node's.
+// services.sh runs them.
 
 const nodeUnit = "deploy/systemd/gossip-price.service"
 
@@ -49,9 +50,9 @@ func wantSameAsNode[V any](t *testing.T, file string, service, node map[string]V
 	}
 }
 
-func TestRelayAndMirrorUnitsAreHardenedLikeNode(t *testing.T) {
+func TestServiceUnitsAreHardenedLikeNode(t *testing.T) {
 	t.Parallel()
-	for _, file := range []string{unitOf("relay"), unitOf("mirror")} {
+	for _, file := range []string{unitOf("relay"), unitOf("mirror"), unitOf("watch")} {
 		wantSameAsNode(t, file, unitDirectives(t, file), unitDirectives(t, nodeUnit),
 			"Description", "User", "ExecStart", "EnvironmentFile", "Environment", "WorkingDirectory", "StateDirectory")
 	}
@@ -62,7 +63,7 @@ func TestUnitsShareNoUserOrStateDirectory(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"User", "StateDirectory"} {
 		usedBy := map[string]string{"": "a unit without it", "root": "root"}
-		for _, file := range []string{nodeUnit, unitOf("relay"), unitOf("mirror")} {
+		for _, file := range []string{nodeUnit, unitOf("relay"), unitOf("mirror"), unitOf("watch")} {
 			value, _, _ := strings.Cut(strings.Join(unitDirectives(t, file)[name], ""), "/")
 			if other, used := usedBy[value]; used {
 				t.Errorf("%s has the same %s (%q) as %s, want its own", file, name, value, other)
@@ -72,9 +73,9 @@ func TestUnitsShareNoUserOrStateDirectory(t *testing.T) {
 	}
 }
 
-func TestRelayAndMirrorContainersAreHardenedLikeNode(t *testing.T) {
+func TestServiceContainersAreHardenedLikeNode(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []string{"relay", "mirror"} {
+	for _, kind := range []string{"relay", "mirror", "watch"} {
 		file := path.Join("deploy/compose", kind+".yaml")
 		wantSameAsNode(t, file, composeService(t, file, kind), composeService(t, "docker-compose.yaml", "node1"),
 			"command", "env_file", "environment", "ports", "volumes", "depends_on", "healthcheck", "mem_limit")

@@ -385,3 +385,22 @@ func promtool(t *testing.T, input []series, tests []queryTest) {
 		t.Errorf("promtool: %v\n%s", err, out)
 	}
 }
+
+func TestChainRowShowsAFrozenPriceInAFallingMarket(t *testing.T) {
+	t.Parallel()
+	const feed, relay = `{job="gossip-price-watch", instance="w", pair="ETH-USD", feed="0x01"}`, `{job="gossip-price-relay", instance="r"}`
+	promtool(t, []series{
+		{"gossip_price_watch_price" + feed, "3000x8"},
+		{"gossip_price_watch_market_price" + feed, "2400x8"},
+		{"gossip_price_watch_age_seconds" + feed, "600x8"},
+		{"gossip_price_relay_balance" + relay, "12x8"},
+		{"gossip_price_relay_spent" + relay, "3x8"},
+	}, expectations(t, []reading{
+		{"On-chain and market prices/{{pair}} on chain", 0, minute, 3000, 3000},
+		{"On-chain and market prices/{{pair}} market", 0, minute, 2400, 2400},
+		{"Gap to the market", 0, minute, 0.25, 0.25},
+		{"On-chain price age", 0, minute, 600, 600},
+		{"Relay balance", 0, minute, 12, 12},
+		{"Relay spending/{{instance}}", 0, minute, 3, 3},
+	}))
+}

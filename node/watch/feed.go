@@ -1,0 +1,188 @@
+package watch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/evmrpc"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// Verdict is a watcher's judgment of a feed or a check.
+type Verdict string
+
+// The verdicts. Only a feed can be Halted, and only a check Changed.
+const (
+	Healthy Verdict = "ok"
+	Halted  Verdict = "halted" // the market is closed, so the price may be old
+	Changed Verdict = "changed"
+	Unknown Verdict = "unknown"
+	Failing Verdict = "failing"
+)
+
+// Feed is the state of a Chainlink-compatible feed after a poll. A field is zero if it is unknown.
+type Feed struct {
+	Pair      price.Pair      `json:"pair"`
+	Address   signing.Address `json:"feed,omitzero"`
+	Price     price.Price     `json:"price,omitzero"`
+	UpdatedAt time.Time       `json:"updated_at,omitzero"`
+	Market    price.Price     `json:"market,omitzero"` // zero for an average
+	Verdict   Verdict         `json:"state"`
+	Detail    string          `json:"detail,omitempty"`
+
+	IsPending bool `json:"-"` // only time will tell whether the price is wrong, or merely late
+}
+
+// sample is a feed's price and the market's range in one poll.
+type sample struct {
+	at               time.Time
+	price, low, high price.Price
+}
+
+// feed follows a Feed from poll to poll.
+type feed struct {
+	Feed
+	isOwn bool     // the contract supplies the address
+	unit  *big.Int // the answer that means 1; read once, as consumers do
+
+	samples       []sample // from the last Limits.Lag
+	comparedSince time.Time
+	haltedAt      time.Time
+	failed        Feed // the last result that was too old or too far, until one is healthy
+}
+
+// reset forgets the last poll's result.
+func (f *feed) reset(v Verdict, detail string) {
+	f.Feed = Feed{Pair: f.Pair, Address: f.Address, Verdict: v, Detail: detail}
+}
+
+// read gets the price as a consumer does, or else sets the verdict. stored is the contract's state for the pair.
+func (f *feed) read(ctx context.Context, chain *evmrpc.Client, stored contracts.Stored, rpc string) {
+	if f.isOwn {
+		f.Address = stored.Feed
+	}
+	answer, updatedAt, err := contracts.FeedAnswer(ctx, chain, f.Address)
+	if err == nil && f.unit == nil {
+		var decimals int
+		if decimals, err = contracts.FeedDecimals(ctx, chain, f.Address); err == nil {
+			f.unit = new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(decimals)), nil)
+		}
+	}
+	switch _, reverted := errors.AsType[contracts.Refusal](err); {
+	case f.Address == signing.Address{}:
+		f.reset(Failing, "no price: the contract has no feed for this pair")
+	case reverted && stored.Paused && f.Address == stored.Feed:
+		f.reset(Failing, "paused")
+	case reverted:
+		f.reset(Failing, "no price: the feed reverts")
+	case errors.Is(err, contracts.ErrNoContract):
+		f.reset(Failing, "no price: this chain has no feed at that address")
+	case err != nil:
+		f.reset(Unknown, contracts.PlainError(err, rpc).Error())
+	default:
+		f.reset(Failing, fmt.Sprintf("no valid price: the feed answers %s as of %s", answer, global.RFC3339(updatedAt)))
+		p, err := price.Parse(new(big.Rat).SetFrac(answer, f.unit).FloatString(price.Decimals))
+		if err == nil && time.Until(updatedAt) < time.Minute {
+			f.Price, f.UpdatedAt, f.Verdict, f.Detail = p, updatedAt, Healthy, ""
+		}
+	}
+}
+
+// judge compares the price with the market's quote, which for an average is that of its base.
+func (f *feed) judge(q price.Quote, limits Limits, now time.Time) {
+	isAverage := q.Pair != f.Pair
+	if !isAverage {
+		f.Market = q.Price
+	}
+	f.record(q, now, limits.Lag)
+	switch age := now.Sub(f.UpdatedAt).Truncate(time.Second); {
+	case f.Price.IsZero():
+		return
+	case errors.Is(q.Err, price.ErrHalted) && f.failed.UpdatedAt.Equal(f.UpdatedAt): // a halt excuses no earlier fault
+		f.Verdict, f.Detail = Failing, f.failed.Detail
+	case errors.Is(q.Err, price.ErrHalted):
+		f.Verdict, f.haltedAt = Halted, now
+	case age > limits.Age && now.Sub(f.haltedAt) > limits.Lag:
+		f.Verdict, f.Detail = Failing, fmt.Sprintf("too old: the limit is %s", limits.Age)
+	case isAverage:
+	case q.Price.IsZero():
+		f.Verdict, f.Detail = Unknown, "no market price: "+whyNoPrice(q)
+	case f.followsMarket(limits.Gap, now):
+	case now.Sub(f.comparedSince) < limits.Lag:
+		f.Verdict, f.IsPending = Unknown, true
+		f.Detail = fmt.Sprintf("over %s from the market so far, but it may lag by %s", global.Percent(limits.Gap, -1), limits.Lag)
+	default:
+		f.Verdict = Failing
+		f.Detail = fmt.Sprintf("too far: over %s from every market price of the last %s", global.Percent(limits.Gap, -1), limits.Lag)
+	}
+	switch f.Verdict {
+	case Failing:
+		f.failed = f.Feed
+	case Healthy:
+		f.failed = Feed{}
+	}
+}
+
+func whyNoPrice(q price.Quote) string {
+	for _, s := range q.Sources {
+		if q.Err == nil && s.Err != nil {
+			return s.Source + ": " + s.Err.Error()
+		}
+	}
+	return fmt.Sprint(q.Err)
+}
+
+// record adds a poll's sample, and drops those that are older than lag.
+func (f *feed) record(q price.Quote, now time.Time, lag time.Duration) {
+	f.samples = slices.DeleteFunc(f.samples, func(s sample) bool { return now.Sub(s.at) > lag })
+	if len(f.samples) == 0 {
+		f.comparedSince = now
+	}
+	if f.Market.IsZero() {
+		return
+	}
+	// In a crash, exchanges scatter, and nodes that reach other ones get another median. So the market is the middle
+	// third of the sources, which is narrow on a calm day, and which a third of them can't widen.
+	var prices []price.Price
+	for _, s := range q.Sources {
+		if !s.Price.IsZero() {
+			prices = append(prices, s.Price)
+		}
+	}
+	slices.SortFunc(prices, price.Price.Compare)
+	third := len(prices) / 3
+	low, high := price.Min(q.Price, prices[third]), price.Max(q.Price, prices[len(prices)-1-third])
+	if !q.Uncapped.IsZero() {
+		high = q.Price
+	}
+	f.samples = append(f.samples, sample{now, f.Price, low, high})
+}
+
+// followsMarket reports whether one of the feed's latest prices is near the range that the market has covered. Comparing
+// with the current market alone would fail any feed in a crash, because its price is always a little late.
+func (f *feed) followsMarket(gap uint64, now time.Time) bool {
+	low, high := f.samples[0].low, f.samples[0].high
+	for _, s := range f.samples {
+		low, high = price.Min(low, s.low), price.Max(high, s.high)
+	}
+	return slices.ContainsFunc(f.samples, func(s sample) bool {
+		return now.Sub(s.at) < excursion && s.price.Within(price.Min(price.Max(s.price, low), high), gap)
+	})
+}
+
+// describe names a feed, with its prices and what is wrong with it.
+func (f Feed) describe() string {
+	text := fmt.Sprintf("%s (feed %s)", f.Pair, f.Address.Short())
+	if !f.Price.IsZero() && !f.Market.IsZero() {
+		text += fmt.Sprintf(" at %s against %s", f.Price, f.Market)
+	}
+	return text + ": " + cmp.Or(f.Detail, string(f.Verdict))
+}
