@@ -112,7 +112,9 @@ func (w *Watcher) poll(ctx context.Context) *Report {
 			f.reset(Unknown, noView)
 		}
 		f.judge(quotes[inputs[i]], w.limitsOf(f.Pair), report.Time)
-		report.Feeds = append(report.Feeds, f.Feed)
+		if !slices.ContainsFunc(report.Feeds, func(o Feed) bool { return o.Pair == f.Pair && o.Address == f.Address }) {
+			report.Feeds = append(report.Feeds, f.Feed) // only once, or it would break the metrics
+		}
 	}
 	w.summarize(report, chain, &state)
 	return report

@@ -29,6 +29,7 @@ var tunedOn = []string{"aave-2025-10-10", "atom-2025-10-10", "generated"}
 
 type episode struct {
 	name string
+	file []byte
 	crises.Recording
 }
 
@@ -40,7 +41,7 @@ func TestPresetKeepsPricingThroughRecordings(t *testing.T) {
 	if dir == "" {
 		t.Skip("run scripts/bench.sh crises DIR")
 	}
-	episodes := append(readEpisodes(t, dir), episode{"generated", crises.Crash(1, time.Hour)})
+	episodes := append(readEpisodes(t, dir), generatedEpisode(time.Hour))
 	t.Run("recordings", func(t *testing.T) { compareRecordings(t, episodes) })
 	t.Run("sources", func(t *testing.T) { compareSourceFaults(t, episodes) })
 	t.Run("nodes", func(t *testing.T) { compareNodeFaults(t, episodes) })
@@ -54,6 +55,10 @@ func compareRecordings(t *testing.T, episodes []episode) {
 		usual, preset := measure(t, e.Recording, defaults, fault{}), measure(t, e.Recording, onchain, fault{})
 		market := fmt.Sprintf("%d, %s, %d%%", len(e.Samples[0]), formatDuration(e.Step), 100*preset.thin/preset.rounds)
 		printRow(t, e.name+" | "+market, usual, preset)
+		if e.Step < shortRound {
+			compareWithBacktest(t, e.name, e.file, defaults, usual)
+			compareWithBacktest(t, e.name, e.file, onchain, preset)
+		}
 		liquid := score{rounds: preset.rounds - preset.thin, lost: preset.lost - preset.lostThin}
 		showsGaps := e.Step <= time.Minute
 		missesTarget := liquid.lostPercent() > maxLostPercent || showsGaps && preset.liquidGap > maxGap
@@ -140,7 +145,7 @@ func readEpisodes(t *testing.T, dir string) (episodes []episode) {
 		if err := cmp.Or(readErr, err); err != nil {
 			t.Fatalf("read %s: %v", path, err)
 		}
-		episodes = append(episodes, episode{strings.TrimSuffix(filepath.Base(path), ".csv"), r})
+		episodes = append(episodes, episode{strings.TrimSuffix(filepath.Base(path), ".csv"), text, r})
 	}
 	return episodes
 }

@@ -22,17 +22,24 @@ const defaults, onchain = "", "onchain"
 // shortRound is long enough for one complete attempt.
 const shortRound = 15 * time.Second
 
-// configure applies a preset and further NAME=VALUE settings to a network.
-func configure(n *simulation.Network, preset string, more ...string) {
+// settingsOf returns a preset with further NAME=VALUE settings.
+func settingsOf(preset string, more []string) (map[string]string, error) {
 	lines, err := config.Preset(preset)
-	if err != nil {
-		n.T.Fatal(err)
-	}
-	settings := map[string]string{"GP_NETWORK": n.Settings.Network, "GP_DATABASEURL": n.Settings.DatabaseURL}
+	settings := map[string]string{}
 	for _, line := range append(lines, more...) {
 		name, value, _ := strings.Cut(line, "=")
 		settings[name] = value
 	}
+	return settings, err
+}
+
+// configure applies those settings to a network.
+func configure(n *simulation.Network, preset string, more ...string) {
+	settings, err := settingsOf(preset, more)
+	if err != nil {
+		n.T.Fatal(err)
+	}
+	settings["GP_NETWORK"], settings["GP_DATABASEURL"] = n.Settings.Network, n.Settings.DatabaseURL
 	c, err := config.Parse(settings)
 	if err != nil {
 		n.T.Fatal(err)

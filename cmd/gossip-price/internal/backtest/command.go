@@ -40,8 +40,8 @@ of the on-chain price, and its cost. GP_ variables override DIR.
 
 FILE is CSV with a time column and a price column for each exchange. Write
 EXCHANGE=FILE for one exchange's candles or trades. See docs/guides/backtest.md.`,
-		Example: `  gossip-price backtest acme docs/examples/crash.csv --chart crash.svg
-  gossip-price backtest acme coinbase=a.csv kraken=b.csv --set GP_MAXDEVIATION=3%`,
+		Example: `  gossip-price backtest acme docs/examples/crash.csv --set GP_MAXDEVIATION=3%
+  gossip-price backtest acme coinbase=a.csv kraken=b.csv --chart crash.svg`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error { return run(env, &o, args[0], args[1:]) },
 	}

@@ -33,6 +33,21 @@ func TestPageAndStatusAgree(t *testing.T) { //nolint:paralleltest // see simulat
 	})
 }
 
+// One node is offline and another has no price, so the round can't be signed. Its verdict takes 35 seconds.
+func TestHeadlineDoesNotClaimThatAnUnsignedRoundIsSigned(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		n.Log, n.Settings.FetchPriceInterval = slog.LevelError+1, time.Minute
+		n.StartAll()
+		simulation.Pass(2 * time.Minute)
+		n.Nodes[2].Stop()
+		simulation.Pass(time.Minute + time.Until(time.Now().Truncate(time.Minute).Add(30*time.Second)))
+		wantSummary(n.T, n.Nodes[0], "Degraded, but prices are still being signed", "members_heard")
+		n.Nodes[3].Late.Store(true)
+		simulation.Pass(36 * time.Second)
+		wantSummary(n.T, n.Nodes[0], "Degraded. This round has no price yet for ETH-USD", "members_heard")
+	})
+}
+
 // wantSummary checks that the page and status both show the headline, and the checks as one problem.
 func wantSummary(t *testing.T, member *simulation.Node, headline string, checks ...string) {
 	t.Helper()
