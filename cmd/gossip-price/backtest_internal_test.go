@@ -32,7 +32,7 @@ func TestBacktestRejectsMistakes(t *testing.T) {
 	dir := newOrgWithPairs(t, "ETH-USD,BTC-USD")
 	for flags, want := range map[string]string{
 		"":                                       "--pair",
-		"--pair SOL-USD":                         "GP_PAIRS=SOL-USD",
+		"--pair SOL-USD":                         "add it to GP_PAIRS",
 		"--pair ETH-USD --set GP_LOGLEVEL=warn":  "decides prices or pushes",
 		"--pair ETH-USD --set GP_PRICERULE":      "NAME=VALUE",
 		"--pair ETH-USD --set GP_PRICERULE=best": "GP_PRICERULE",

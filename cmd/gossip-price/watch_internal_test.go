@@ -15,13 +15,15 @@ import (
 )
 
 // newWatchedDir returns a network's directory whose only source is a local server with a price of 4000. extra is added
-// to the source's URL.
+// to the source's URL, and "/closed" halts it.
 func newWatchedDir(t *testing.T, extra string) string {
 	t.Helper()
-	market := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"price": 4000}`) }))
+	market := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, `{"price": 4000, "closed": %t}`, r.URL.Path == "/closed")
+	}))
 	t.Cleanup(market.Close)
 	dir := newOrgWithPairs(t, "ETH-USD\nGP_FEEDS=own.yaml")
-	const file = "sources: {api: {url: '%s', pair: ETH-USD, price: $.price}}\npairs: {ETH-USD: {sources: [api]}}"
+	const file = "sources: {api: {url: '%s', pair: ETH-USD, price: $.price, halt_if: $.closed == true}}\npairs:\n  ETH-USD: {sources: [api]}\n"
 	if err := os.WriteFile(filepath.Join(dir, "own.yaml"), fmt.Appendf(nil, file, market.URL+extra), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -45,6 +47,9 @@ func TestWatchOnceJudgesAnyFeed(t *testing.T) {
 	expect(t, 0, `"state":"ok"…"price":"4010"…"market":"4000"…1 feed within`, "", "", append(args(good, "--json"), "--feed", "eth/usd="+good)...)
 	expect(t, exitFailure, "too old", "", "", args(chain.constantFeed(4000, time.Now().Add(-2*time.Hour)), "--once")...)
 	expect(t, exitFailure, "no feed at that address", "", "", args(chainOwner, "--once")...)
+	expect(t, exitUsage, "", "--contract", "", append(args(good, "--once"), "--owner", chainOwner)...)
+	dir = newWatchedDir(t, "/closed")
+	expect(t, exitFailure, "can't tell…halted since the watcher started", "", "", args(good, "--once")...)
 }
 
 func TestWatchOnceJudgesTheContract(t *testing.T) {
@@ -70,4 +75,20 @@ func TestWatchKeepsSecrets(t *testing.T) {
 	}
 	// The operators wrote the feeds file.
 	expect(t, exitFailure, "", "FEED_PATH is unset", "", append([]string{"watch", newWatchedDir(t, "/?key=${PATH}")}, args...)...)
+}
+
+func TestWatchTakesSomePairsOfAFeedsFile(t *testing.T) {
+	chain, dir := newTestChain(t), newWatchedDir(t, "")
+	for name, more := range map[string]string{
+		"network.env": "GP_PAIRS=ETH-USD,AVG-USD,BTC-USD\n", "own.yaml": "  AVG-USD: {average: ETH-USD, window: 1h}\n  BTC-USD: {}\n",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(readFile(t, filepath.Join(dir, name))+more), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("GP_PAIRS", "AVG-USD")
+	out := expect(t, exitFailure, "AVG-USD…no feed", "", "", "watch", dir, "--rpc", chain.url, "--contract", chain.deploy(newOrgDir(t)), "--once")
+	if strings.Contains(out, "BTC-USD") {
+		t.Errorf("got %s, want only AVG-USD", out)
+	}
 }

@@ -52,7 +52,7 @@ type run struct {
 	point  Point
 }
 
-// Run plays a recording, and calls progress with the percentage done after every million steps.
+// Run plays a recording, and calls progress with the percentage done about once a second.
 func Run(s Settings, recorded *Recording, progress func(percent int)) (*Result, error) {
 	r, err := newRun(s, recorded)
 	if err != nil {
@@ -65,7 +65,7 @@ func Run(s Settings, recorded *Recording, progress func(percent int)) (*Result, 
 			recorded.End.Sub(recorded.Start), r.policy.Interval, maxAttempts)
 	}
 	r.From, r.Until, r.now, r.pricedAt = end, recorded.End, end, end
-	r.Result.Series = make([]Point, 0, len(recorded.Series[0].Trades))
+	r.Result.Series = make([]Point, 0, 2*len(recorded.Series[0].Trades)) // a trade, and the round that signs it
 	for step, attemptAt := 1, end; r.now.Before(r.Until); step++ {
 		changed, next := r.advance(r.now.Unix())
 		if changed {
@@ -76,7 +76,7 @@ func Run(s Settings, recorded *Recording, progress func(percent int)) (*Result, 
 		}
 		r.record(r.now, r.point)
 		r.now = time.Unix(min(next, attemptAt.Unix()), 0).UTC()
-		if step%1_000_000 == 0 {
+		if step%250_000 == 0 {
 			progress(int(r.now.Sub(r.From) / (length / 100)))
 		}
 	}

@@ -52,10 +52,10 @@ func (s scenario) run(t *testing.T) (*backtest.Result, *backtest.Recording, erro
 	return result, recorded, err
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
+func check(tb testing.TB, err error) {
+	tb.Helper()
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 }
 

@@ -50,13 +50,13 @@ type sample struct {
 // feed follows a Feed from poll to poll.
 type feed struct {
 	Feed
-	isOwn bool     // the contract supplies the address
-	unit  *big.Int // the answer that means 1; read once, as consumers do
+	isOwn   bool          // the contract supplies the address
+	average price.Average // zero unless the pair is one
+	unit    *big.Int      // the answer that means 1; read once, as consumers do
 
-	samples       []sample // from the last Limits.Lag
-	comparedSince time.Time
-	haltedAt      time.Time
-	failed        Feed // the last result that was too old or too far, until one is healthy
+	samples          []sample // from the last Limits.Lag before the newest one
+	comparedSince    time.Time
+	openAt, haltedAt time.Time // when the sources last had a price, and last reported a halt
 }
 
 // reset forgets the last poll's result.
@@ -96,38 +96,39 @@ func (f *feed) read(ctx context.Context, chain *evmrpc.Client, stored contracts.
 	}
 }
 
-// judge compares the price with the market's quote, which for an average is that of its base.
+// judge compares the price with the market's quote, which for an average is that of its base. During a halt, the market
+// and the price's age are as they were when it began.
 func (f *feed) judge(q price.Quote, limits Limits, now time.Time) {
-	isAverage := q.Pair != f.Pair
-	if !isAverage {
-		f.Market = q.Price
+	isAverage, isHalted := f.average.Of != "", errors.Is(q.Err, price.ErrHalted)
+	if !q.Price.IsZero() {
+		f.openAt = now
 	}
-	f.record(q, now, limits.Lag)
-	switch age := now.Sub(f.UpdatedAt).Truncate(time.Second); {
+	if !q.Price.IsZero() && !isAverage {
+		f.Market = q.Price
+		f.record(q, now, limits.Lag)
+	}
+	isOld := now.Sub(f.UpdatedAt) > limits.Age && now.Sub(f.haltedAt) > limits.Lag+f.average.Window
+	if isHalted {
+		isOld, f.haltedAt = f.openAt.Sub(f.UpdatedAt) > limits.Age, now
+	}
+	switch {
 	case f.Price.IsZero():
-		return
-	case errors.Is(q.Err, price.ErrHalted) && f.failed.UpdatedAt.Equal(f.UpdatedAt): // a halt excuses no earlier fault
-		f.Verdict, f.Detail = Failing, f.failed.Detail
-	case errors.Is(q.Err, price.ErrHalted):
-		f.Verdict, f.haltedAt = Halted, now
-	case age > limits.Age && now.Sub(f.haltedAt) > limits.Lag:
+	case isOld:
 		f.Verdict, f.Detail = Failing, fmt.Sprintf("too old: the limit is %s", limits.Age)
-	case isAverage:
-	case q.Price.IsZero():
+	case isHalted && f.openAt.IsZero():
+		f.Verdict, f.Detail = Unknown, "the market has been halted since the watcher started"
+	case q.Price.IsZero() && !isHalted && !isAverage:
 		f.Verdict, f.Detail = Unknown, "no market price: "+whyNoPrice(q)
-	case f.followsMarket(limits.Gap, now):
+	case isAverage || f.followsMarket(limits.Gap, now):
+		if isHalted {
+			f.Verdict = Halted
+		}
 	case now.Sub(f.comparedSince) < limits.Lag:
 		f.Verdict, f.IsPending = Unknown, true
 		f.Detail = fmt.Sprintf("over %s from the market so far, but it may lag by %s", global.Percent(limits.Gap, -1), limits.Lag)
 	default:
 		f.Verdict = Failing
 		f.Detail = fmt.Sprintf("too far: over %s from every market price of the last %s", global.Percent(limits.Gap, -1), limits.Lag)
-	}
-	switch f.Verdict {
-	case Failing:
-		f.failed = f.Feed
-	case Healthy:
-		f.failed = Feed{}
 	}
 }
 
@@ -145,9 +146,6 @@ func (f *feed) record(q price.Quote, now time.Time, lag time.Duration) {
 	f.samples = slices.DeleteFunc(f.samples, func(s sample) bool { return now.Sub(s.at) > lag })
 	if len(f.samples) == 0 {
 		f.comparedSince = now
-	}
-	if f.Market.IsZero() {
-		return
 	}
 	// In a crash, exchanges scatter, and nodes that reach other ones get another median. So the market is the middle
 	// third of the sources, which is narrow on a calm day, and which a third of them can't widen.
@@ -173,9 +171,8 @@ func (f *feed) followsMarket(gap uint64, now time.Time) bool {
 	for _, s := range f.samples {
 		low, high = price.Min(low, s.low), price.Max(high, s.high)
 	}
-	return slices.ContainsFunc(f.samples, func(s sample) bool {
-		return now.Sub(s.at) < excursion && s.price.Within(price.Min(price.Max(s.price, low), high), gap)
-	})
+	isNear := func(p price.Price) bool { return p.Within(price.Min(price.Max(p, low), high), gap) }
+	return isNear(f.Price) || slices.ContainsFunc(f.samples, func(s sample) bool { return now.Sub(s.at) < excursion && isNear(s.price) })
 }
 
 // describe names a feed, with its prices and what is wrong with it.

@@ -73,7 +73,6 @@ func (w *Watcher) checkChain(head evmrpc.Block, readErr error, now time.Time) fi
 	if readErr != nil {
 		return finding{"chain", Unknown, readErr.Error(), "Check the RPC URL and the contract's address, or add a spare URL."}
 	}
-	w.recordHead(head)
 	age, limit := now.Sub(head.Time).Truncate(time.Second), w.limitsOf("").BlockAge
 	if age.Abs() > limit {
 		return finding{
@@ -101,7 +100,7 @@ func checkPrices(feeds []Feed) finding {
 		}
 	}
 	if unknown := having(Unknown); len(unknown) > 0 {
-		return finding{"prices", Unknown, health.Named(unknown, "; "), "Compare the feed with an exchange yourself, and check GP_SOURCES."}
+		return finding{"prices", Unknown, health.Named(unknown, "; "), "Until the watcher can tell, compare the feed with an exchange yourself."}
 	}
 	detail := global.Plural(len(having(Healthy)), "feed") + " within the limits"
 	return finding{"prices", Healthy, health.Named(append([]string{detail}, having(Halted)...), "; "), ""}
@@ -120,7 +119,7 @@ func (w *Watcher) checkSigners(state *admin.State, now time.Time) finding {
 		at := slices.MaxFunc([]time.Time{now, term.From}, time.Time.Compare)
 		if got, want := state.At(at), goal.Roster.At(at); !got.Equal(want) && !got.Equal(goal.Periods(at)[0].Term) {
 			return finding{"signers", Failing, fmt.Sprintf("the contract differs from the roster: at %s, it adds %v, omits %v, "+
-				"and has a quorum of %d against %d", global.RFC3339(at), got.Without(want), want.Without(got), got.Quorum, want.Quorum), remedy}
+				"and needs %d signatures (roster: %d)", global.RFC3339(at), got.Without(want), want.Without(got), got.Quorum, want.Quorum), remedy}
 		}
 	}
 	return finding{"signers", Healthy, "the contract matches the roster", ""}

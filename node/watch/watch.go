@@ -21,7 +21,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/global/evmrpc"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node/relay/admin"
@@ -48,12 +47,13 @@ type Options struct {
 // Watcher judges feeds. Its reports may be read concurrently.
 type Watcher struct {
 	Options
-	feeds []*feed // the contract's pairs, followed by Others
+	feeds  []*feed      // the contract's pairs, followed by Others
+	inputs []price.Pair // the pair to fetch for each feed
 
-	first, head evmrpc.Block
-	knowsRoles  bool
-	healthyAt   time.Time
-	report      atomic.Pointer[Report]
+	blockTime  time.Duration
+	knowsRoles bool
+	healthyAt  time.Time
+	report     atomic.Pointer[Report]
 }
 
 // New returns a watcher that hasn't polled yet.
@@ -66,6 +66,10 @@ func New(o Options) *Watcher {
 	}
 	for _, other := range o.Others {
 		w.feeds = append(w.feeds, &feed{Feed: other})
+	}
+	for _, f := range w.feeds {
+		f.average = o.Market.Feeds.Averages([]price.Pair{f.Pair})[f.Pair]
+		w.inputs = append(w.inputs, cmp.Or(f.average.Of, f.Pair))
 	}
 	return w
 }
@@ -88,18 +92,10 @@ func (w *Watcher) Run(ctx context.Context, reported func(*Report) (goOn bool)) {
 func (w *Watcher) poll(ctx context.Context) *Report {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	var pairs, inputs []price.Pair
-	for _, f := range w.feeds {
-		pairs = append(pairs, f.Pair)
-	}
-	averages := w.Market.Feeds.Averages(pairs)
-	for _, pair := range pairs {
-		inputs = append(inputs, cmp.Or(averages[pair].Of, pair))
-	}
 	quotes := map[price.Pair]price.Quote{}
 	var fetching errgroup.Group
 	fetching.Go(func() error {
-		wanted := slices.Compact(slices.Sorted(slices.Values(inputs)))
+		wanted := slices.Compact(slices.Sorted(slices.Values(w.inputs)))
 		return w.Market.Fetch(ctx, wanted, func(q price.Quote) { quotes[q.Pair] = q })
 	})
 	state, err := w.readChain(ctx)
@@ -111,7 +107,7 @@ func (w *Watcher) poll(ctx context.Context) *Report {
 		if chain.verdict != Healthy {
 			f.reset(Unknown, noView)
 		}
-		f.judge(quotes[inputs[i]], w.limitsOf(f.Pair), report.Time)
+		f.judge(quotes[w.inputs[i]], w.limitsOf(f.Pair), report.Time)
 		if !slices.ContainsFunc(report.Feeds, func(o Feed) bool { return o.Pair == f.Pair && o.Address == f.Address }) {
 			report.Feeds = append(report.Feeds, f.Feed) // only once, or it would break the metrics
 		}
@@ -134,5 +130,6 @@ func (w *Watcher) readChain(ctx context.Context) (admin.State, error) {
 			return nil
 		})
 	}
+	w.measureBlockTime(ctx, state.Chain, state.Head)
 	return state, calls.Wait()
 }

@@ -87,9 +87,11 @@ func (w *world) set(change func()) {
 	change()
 }
 
-func (w *world) push(usd int64)  { w.set(func() { w.answer, w.updatedAt = usd*1e8, time.Now() }) }
-func (w *world) trade(usd int64) { w.set(func() { w.market = fmt.Sprintf(`{"price": %d, "closed": false}`, usd) }) }
-func (w *world) halt()           { w.set(func() { w.market = `{"price": 1, "closed": true}` }) }
+func (w *world) push(usd int64) { w.set(func() { w.answer, w.updatedAt = usd*1e8, time.Now() }) }
+func (w *world) trade(usd int64) {
+	w.set(func() { w.market = fmt.Sprintf(`{"price": %d, "closed": false}`, usd) })
+}
+func (w *world) halt() { w.set(func() { w.market = `{"price": 1, "closed": true}` }) }
 
 func (w *world) RoundTrip(*http.Request) (*http.Response, error) {
 	response := httptest.NewRecorder()
@@ -104,7 +106,11 @@ func (w *world) serveRPC(_ context.Context, request []byte) (int, []byte, error)
 	var result any = "0x1" // the chain's ID
 	switch now := time.Now().Unix(); {
 	case strings.Contains(string(request), "eth_getBlock"):
-		result = map[string]string{"number": fmt.Sprintf("%#x", now/2), "timestamp": fmt.Sprintf("%#x", now/2*2)}
+		number := now / 2
+		if _, hex, isNumbered := strings.Cut(string(request), `["0x`); isNumbered {
+			_, _ = fmt.Sscanf(hex, "%x", &number)
+		}
+		result = map[string]string{"number": fmt.Sprintf("%#x", number), "timestamp": fmt.Sprintf("%#x", number*2)}
 	case strings.Contains(string(request), "0x313ce567"): // decimals()
 		result = "0x" + word(8)
 	case strings.Contains(string(request), "0xfeaf968c"): // latestRoundData()
@@ -175,6 +181,21 @@ func TestHaltExcusesOnlyTheAgeOfAGoodPrice(t *testing.T) {
 		w.expect(30*time.Second, health.OK, "")
 		w.expect(30*time.Second, health.Failing, "too old")
 		w.halt()
+		w.expect(time.Minute, health.Failing, "too old")
+		w.push(5500)
+		w.expect(time.Minute, health.Failing, "too far")
+		w.push(4001)
+		w.expect(time.Minute, health.OK, "halted")
+	})
+}
+
+func TestAverageMayRefillItsWindowAfterAHalt(t *testing.T) {
+	t.Parallel()
+	with(t, "AVG-USD", func(w *world) {
+		w.halt()
+		w.expect(2*time.Hour, health.OK, "halted")
+		w.trade(4000)
+		w.expect(time.Hour, health.OK, "")
 		w.expect(time.Minute, health.Failing, "too old")
 	})
 }

@@ -83,9 +83,9 @@ func withHeader(text *bufio.Reader, exchange string) *input.Lines {
 	return input.NewLines(text, maxRowBytes)
 }
 
-// matchExchanges takes every named column for an exchange, except those with the time or the pair.
+// matchExchanges takes every named column for an exchange, except those with the time, the pair or a count.
 func matchExchanges(keys []string, pair price.Pair) columns {
-	c, others := matchColumns(keys, pair), strings.Fields(timeNames+" "+dayNames+" "+symbolNames)
+	c, others := matchColumns(keys, pair), strings.Fields(timeNames+" "+dayNames+" "+symbolNames+" volume vol trades count index id")
 	for i, key := range keys {
 		if key != "" && !slices.Contains(others, key) {
 			c.exchanges = append(c.exchanges, i)
@@ -122,7 +122,8 @@ func (r *recording) series(exchange string, cell func(*row) string) (Series, err
 
 // hasOpeningTimes reports whether the rows are candles, whose closing prices are known only a step after their times.
 func (c columns) hasOpeningTimes() bool {
-	return slices.Contains(c.keys, "open") && (c.time == absent || !strings.Contains(c.keys[c.time], "close"))
+	isOpen := func(key string) bool { return key == "o" || strings.Contains(key, "open") }
+	return slices.ContainsFunc(c.keys, isOpen) && (c.time == absent || !strings.Contains(c.keys[c.time], "close"))
 }
 
 func (r *recording) step() time.Duration {

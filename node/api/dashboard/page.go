@@ -106,7 +106,7 @@ func newNodePage(ctx context.Context, n api.Node, v view, stored storedData, f f
 		limit = stored.prices.roundsToAdd(policy.Interval, now)
 	}
 	rounds, hasRounds := readRounds(ctx, n, v.pair, limit)
-	listed := withMissed(rounds, v.pair, &policy)
+	listed := rounds[:min(len(rounds), shownRounds)]
 	shown := shownRange(v, stored.prices, rounds)
 	format := formatOfPage(&latest, listed, shown)
 	current := newPriceView(latest, n.MadeUp(v.pair), format, &policy, now)
@@ -132,7 +132,7 @@ func newNodePage(ctx context.Context, n api.Node, v view, stored storedData, f f
 		Stats:         newRangeStats(shown, v.pair, &policy, format),
 		Chart:         newChart(shown, &policy, now, format),
 		DBUnavailable: v.period != "" && stored.prices == nil,
-		Rounds:        tables.list(listed),
+		Rounds:        tables.list(tables.withMissed(listed, &policy)),
 		RoundsFailed:  !hasRounds,
 		Matrix:        newMatrix(&network),
 		Ring:          newRing(&network),

@@ -113,12 +113,13 @@ type roundTables struct {
 	limit   price.Cap
 }
 
-// withMissed returns the newest shownRounds rounds, including those of which the node has no record.
-func withMissed(rounds []history.Round, pair price.Pair, policy *consensus.Policy) (all []history.Round) {
+// withMissed returns the newest shownRounds rounds, including those that the node has missed since it started. Before
+// that, rounds may have been longer, or had no price that was due.
+func (t roundTables) withMissed(rounds []history.Round, policy *consensus.Policy) (all []history.Round) {
 	for len(rounds) > 0 && len(all) < shownRounds {
-		if n := len(all); n > 0 && all[n-1].RoundTime.Sub(rounds[0].RoundTime.Time) >= 2*policy.Interval {
+		if n := len(all); n > 0 && all[n-1].RoundTime.Sub(rounds[0].RoundTime.Time) >= 2*policy.Interval && !t.predatesNode(&all[n-1]) {
 			missed := policy.RoundAt(all[n-1].RoundTime.Add(-time.Second))
-			result := history.Price{Pair: pair, State: history.Missing, Reason: "this node missed the round, and knows no price from it"}
+			result := history.Price{Pair: t.pair, State: history.Missing, Reason: "this node missed the round, and knows no price from it"}
 			all = append(all, history.Round{Round: missed, RoundTime: consensus.Time{Time: missed.Start()}, Prices: []history.Price{result}})
 		} else {
 			all, rounds = append(all, rounds[0]), rounds[1:]

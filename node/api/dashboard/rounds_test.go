@@ -2,12 +2,14 @@ package dashboard_test
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // newestRound is the address of a fake node's newest round.
@@ -57,6 +59,22 @@ func TestRecentRoundNeedsNoDatabase(t *testing.T) {
 	page(t, f, newestRound)
 	if f.listed != 0 {
 		t.Errorf("the database was queried %d times, want 0", f.listed)
+	}
+}
+
+// Before a node started, rounds may have been longer or unchanged, so the list must not fill up with them.
+func TestOnlyRoundsSinceTheStartCountAsMissed(t *testing.T) {
+	t.Parallel()
+	for startedIn, want := range map[int]string{9: "4 missed, 0 unknown", 0: "0 missed, 1 unknown"} {
+		f := healthy(t, 4, 1)
+		self := slices.IndexFunc(f.network.Members, func(m members.Member) bool { return m.Address == f.network.Self })
+		f.network.Members[self].Started = f.rounds[startedIn].RoundTime
+		f.rounds = slices.Delete(f.rounds, 1, 5)
+		text := page(t, f, "/")
+		got := fmt.Sprintf("%d missed, %d unknown", strings.Count(text, "missed the round"), strings.Count(text, "before this node started"))
+		if got != want {
+			t.Errorf("started %d rounds ago: got %s, want %s", startedIn, got, want)
+		}
 	}
 }
 

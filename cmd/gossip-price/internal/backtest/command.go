@@ -138,7 +138,7 @@ func parseSettings(name string, settings config.Defaults, pair price.Pair) (s ba
 	case pair == "" && len(s.Nodes.Pairs) > 1:
 		return s, global.Usagef("the network has %d pairs; name the recorded one with --pair", len(s.Nodes.Pairs))
 	case pair != "" && !slices.Contains(s.Nodes.Pairs, pair):
-		return s, global.Usagef("the network doesn't sign %s; to test it anyway, set GP_PAIRS=%[1]s", pair)
+		return s, global.Usagef("the network doesn't sign %s; to test it anyway, add it to GP_PAIRS", pair)
 	}
 	s.Name, s.Pair = name, cmp.Or(pair, s.Nodes.Pairs[0])
 	return s, nil

@@ -19,7 +19,7 @@ import (
 func writeResults(env *cli.Env, o *flags, recorded *backtest.Recording, variants []backtest.Settings, results []*backtest.Result) error {
 	notModelled := []string{
 		"members that disagree or fail, so GP_QUORUMTOLERANCE has no effect",
-		"the time to sign and mine a price, gas prices, and pairs that share a push",
+		"the time to sign and mine a price, gas prices and limits, and pairs that share a push",
 		"moves between the recording's rows, which are " + recorded.Step.String() + " apart",
 		"bid-ask spreads, failed requests, halts, and conversions such as USDT to USD",
 	}
@@ -31,6 +31,9 @@ func writeResults(env *cli.Env, o *flags, recorded *backtest.Recording, variants
 		writeSeries(w, results)
 	default:
 		writeSummary(w, results)
+		if recorded.Step > variants[0].Nodes.FetchPriceInterval {
+			fmt.Fprintf(w, "\nWARNING: rows are %s apart, which is more than a round. Real errors and costs are higher.\n", recorded.Step)
+		}
 		for i, r := range results {
 			writeDetails(w, r, variants[i].Nodes.FeedsFile)
 		}
@@ -71,7 +74,7 @@ func writeSummary(w io.Writer, results []*backtest.Result) {
 		{"Worst error"},
 		{"99th-percentile error"},
 		{"Time beyond the threshold"},
-		{"Pushes per day"},
+		{"Pushes"},
 		{"Gas per day"},
 	}
 	for _, r := range results {
@@ -82,14 +85,14 @@ func writeSummary(w io.Writer, results []*backtest.Result) {
 			percent(r.WorstError),
 			percent(r.P99Error),
 			fmt.Sprintf("%s beyond %s", time.Duration(r.Beyond)*time.Second, global.Percent(r.Threshold, -1)),
-			fmt.Sprint(r.PushesPerDay),
+			fmt.Sprintf("%d (%d per day)", r.Pushes, r.PushesPerDay),
 			fmt.Sprintf("%.1fM", float64(r.GasPerDay)/1e6),
 		} {
 			lines[i] = append(lines[i], cell)
 		}
 	}
 	first := results[0]
-	fmt.Fprintf(w, "%s from %s to %s\n\n%s", first.Pair, input.FormatTime(first.From), input.FormatTime(first.Until), cli.Table(lines))
+	fmt.Fprintf(w, "%s from %s to %s, which all files cover\n\n%s", first.Pair, input.FormatTime(first.From), input.FormatTime(first.Until), cli.Table(lines))
 }
 
 func writeDetails(w io.Writer, r *backtest.Result, feedsFile string) {

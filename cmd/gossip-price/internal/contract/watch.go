@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/fetch"
@@ -28,7 +30,7 @@ import (
 )
 
 // oncePatience is how long --once waits for a price that is far from the market to catch up.
-const oncePatience = 30 * time.Second
+const oncePatience = 45 * time.Second
 
 type watchFlags struct {
 	watch.Options
@@ -77,13 +79,13 @@ func parseGap(text string) (uint64, error) {
 }
 
 func runWatch(ctx context.Context, env *cli.Env, f *pflag.FlagSet, o *watchFlags, dir string) error {
-	if min(o.Limits.Lag, o.Limits.Age, o.Limits.BlockAge) < 0 || o.Limits.Lag > longestRound {
-		return global.Usagef("a limit can't be negative, and --max-lag can be at most 24h")
+	if l := o.Limits; min(l.Age, l.BlockAge) < 0 || l.Lag != 0 && (l.Lag < 30*time.Second || l.Lag > longestRound) {
+		return global.Usagef("a limit can't be negative, and --max-lag must be from 30s to 24h")
 	}
 	if err := o.chooseFeeds(f); err != nil {
 		return err
 	}
-	cfg, err := readWatchSettings(dir)
+	cfg, watched, err := readWatchSettings(dir)
 	if err != nil {
 		return err
 	}
@@ -95,7 +97,7 @@ func runWatch(ctx context.Context, env *cli.Env, f *pflag.FlagSet, o *watchFlags
 		return err
 	}
 	o.Policy, o.Market = node.Policy(cfg), fetch.Market(cfg, time.Now, nil)
-	o.Policy.Dated = members
+	o.Policy.Pairs, o.Policy.Dated = watched, members
 	defer o.Market.Close()
 	if o.once || o.json {
 		return watchOnce(ctx, env, watch.New(o.Options), o.json)
@@ -119,7 +121,8 @@ func (o *watchFlags) chooseFeeds(f *pflag.FlagSet) error {
 	} else if rpc == "" {
 		return fmt.Errorf("%w: %w", global.ErrUsage, errNoRPC)
 	}
-	if o.Contract, err = chooseContract(f); err != nil && (len(o.feeds) == 0 || !errors.Is(err, errNoContract)) {
+	needsContract := len(o.feeds) == 0 || f.Changed("owner") || f.Changed("guardian")
+	if o.Contract, err = chooseContract(f); err != nil && (needsContract || !errors.Is(err, errNoContract)) {
 		return err
 	}
 	for _, text := range o.feeds {
@@ -137,17 +140,23 @@ func (o *watchFlags) chooseFeeds(f *pflag.FlagSet) error {
 	return err
 }
 
-func readWatchSettings(dir string) (cfg config.Config, err error) {
+// readWatchSettings returns the pairs in GP_PAIRS separately. The settings keep the network's pairs too, because its feeds
+// file and its conversions depend on them.
+func readWatchSettings(dir string) (cfg config.Config, watched []price.Pair, err error) {
 	settings, err := cli.ReadPricing(dir)
 	if err == nil {
 		cfg, err = settings.LoadWithoutRoster()
 	}
-	if err != nil || cfg.FeedsFile == "" {
-		return cfg, err
+	if err != nil {
+		return cfg, nil, err
 	}
-	cfg.SharedFeeds = cfg.SharedFeeds || !cli.IsSet("GP_FEEDS") // others wrote DIR, so it must not read this machine's secrets
-	err = cfg.ReadFeeds(cfg.FeedsFile)
-	return cfg, err
+	network, err := config.Parse(map[string]string{"GP_PAIRS": cmp.Or(settings["GP_PAIRS"], os.Getenv("GP_PAIRS"))})
+	watched, cfg.Pairs = cfg.Pairs, slices.Compact(slices.Sorted(slices.Values(slices.Concat(cfg.Pairs, network.Pairs))))
+	if err == nil && cfg.FeedsFile != "" {
+		cfg.SharedFeeds = cfg.SharedFeeds || !cli.IsSet("GP_FEEDS") // others wrote DIR, so it must not read this machine's secrets
+		err = cfg.ReadFeeds(cfg.FeedsFile)
+	}
+	return cfg, watched, err
 }
 
 func watchOnce(ctx context.Context, env *cli.Env, w *watch.Watcher, asJSON bool) (err error) {
