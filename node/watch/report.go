@@ -74,10 +74,13 @@ func (w *Watcher) checkChain(head evmrpc.Block, readErr error, now time.Time) fi
 		return finding{"chain", Unknown, readErr.Error(), "Check the RPC URL and the contract's address, or add a spare URL."}
 	}
 	age, limit := now.Sub(head.Time).Truncate(time.Second), w.limitsOf("").BlockAge
-	if age.Abs() > limit {
+	if -age > limit {
+		return finding{"chain", Unknown, fmt.Sprintf("the latest block is %s in the future", -age), "Check this machine's clock."}
+	}
+	if age > limit {
 		return finding{
 			"chain", Failing, fmt.Sprintf("stalled: the latest block is %s old, and the limit is %s", age, limit),
-			"Check the chain with another RPC provider, and this machine's clock. If idle time makes no blocks, raise --max-block-age.",
+			"Check the chain with another RPC provider, and this machine's clock. If it has no blocks while idle, raise --max-block-age.",
 		}
 	}
 	return finding{"chain", Healthy, fmt.Sprintf("block %s is %s old", head.Number, max(age, 0)), ""}

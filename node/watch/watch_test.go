@@ -111,9 +111,9 @@ func (w *world) serveRPC(_ context.Context, request []byte) (int, []byte, error)
 			_, _ = fmt.Sscanf(hex, "%x", &number)
 		}
 		result = map[string]string{"number": fmt.Sprintf("%#x", number), "timestamp": fmt.Sprintf("%#x", number*2)}
-	case strings.Contains(string(request), "0x313ce567"): // decimals()
+	case strings.Contains(string(request), "0x313ce567"): // the selector of decimals
 		result = "0x" + word(8)
-	case strings.Contains(string(request), "0xfeaf968c"): // latestRoundData()
+	case strings.Contains(string(request), "0xfeaf968c"): // the selector of latestRoundData
 		result = "0x" + word(1) + word(w.answer) + word(0) + word(w.updatedAt.Unix()) + word(1)
 	}
 	body, err := json.Marshal(map[string]any{"jsonrpc": "2.0", "id": 1, "result": result})

@@ -126,7 +126,7 @@ install_service() {
     *-mirror-*) block_for "$1" docs/guides/mirror.md MIRROR_FLAGS= ;;
     *-watch-*) # its market is another part of the recording
       block_for "$1" docs/guides/watch.md "GP_RELAYRPC='" |
-        sed "s/=0x[.][.]/=$(<"$work/contract")/; s/--owner 0x[.][.]/--owner $OWNER --max-gap 50%/"
+        sed "s/=0x[.][.]/=$(<"$work/contract")/; s/--owner.*0x[.][.]/--owner $OWNER --max-gap 50%/"
       echo "GP_PRICEURL=http://$host:$((PORTS + 19))"
       ;;
   esac >"$settings"

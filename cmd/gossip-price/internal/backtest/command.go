@@ -47,7 +47,7 @@ EXCHANGE=FILE for one exchange's candles or trades. See docs/guides/backtest.md.
 	}
 	f := c.Flags()
 	cli.PairFlag(f, &o.pair, "", "the recorded `PAIR` (default: the network's only pair)")
-	f.StringArrayVar(&o.changes, "set", nil, "compare with a second run that has this `NAME=VALUE`; may be repeated")
+	f.StringArrayVar(&o.changes, "set", nil, "add `NAME=VALUE` to the settings of a second column; may be repeated")
 	cli.TextFlag(f, &o.chart, "chart", "draw the market, the signed price and the gaps in `FILE.svg`")
 	f.BoolVar(&o.json, "json", false, "print the results and their series as JSON")
 	f.BoolVar(&o.csv, "csv", false, "print the series as CSV")

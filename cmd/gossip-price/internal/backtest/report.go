@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,7 +32,7 @@ func writeResults(env *cli.Env, o *flags, recorded *backtest.Recording, variants
 		writeSeries(w, results)
 	default:
 		writeSummary(w, results)
-		if recorded.Step > variants[0].Nodes.FetchPriceInterval {
+		if slices.ContainsFunc(variants, func(s backtest.Settings) bool { return recorded.Step > s.Nodes.FetchPriceInterval }) {
 			fmt.Fprintf(w, "\nWARNING: rows are %s apart, which is more than a round. Real errors and costs are higher.\n", recorded.Step)
 		}
 		for i, r := range results {

@@ -46,7 +46,8 @@ func WatchCommand(env *cli.Env) *cobra.Command {
 		Short: "Compare the prices on a chain with the market",
 		Long: `Read each pair's feed as a consumer does, and compare it with the market. Fail
 if a price is missing, paused, too old or too far off, if the chain has stalled,
-if the contract's signers differ from the roster, or if there is no evidence.
+if the contract's signers differ from the roster, or if the RPC or the sources
+fail. The default limits follow from the network's settings.
 
 DIR needs only the network's network.env, roster.txt and any shared feeds.yaml.
 Variables such as GP_PAIRS and GP_SOURCES override it. Without --once, the
@@ -61,9 +62,9 @@ checks, /readyz and /metrics are served at GP_APIADDR. See docs/guides/watch.md.
 	f.StringArrayVar(&o.feeds, "feed", nil, "watch a Chainlink-compatible feed, as `PAIR=ADDRESS`; may be repeated")
 	f.BoolVar(&o.once, "once", false, "print a table, and exit with 0 only if every check is ok")
 	f.BoolVar(&o.json, "json", false, "like --once, but print JSON")
-	f.Var(cli.ParsedValue(&o.Owner, "", signing.ParseAddress), "owner", "expect this `ADDRESS` as the owner (default: the first one seen)")
-	f.Var(cli.ParsedValue(&o.Guardian, "", signing.ParseAddress), "guardian", "likewise, the guardian's `ADDRESS`")
-	f.Var(cli.ParsedValue(&o.Limits.Gap, "", parseGap), "max-gap", "allow a price to be `PERCENT` away from the market")
+	f.Var(cli.ParsedValue(&o.Owner, "", signing.ParseAddress), "owner", "expect this `ADDRESS` as the owner")
+	f.Var(cli.ParsedValue(&o.Guardian, "", signing.ParseAddress), "guardian", "expect this `ADDRESS` as the guardian")
+	f.Var(cli.ParsedValue(&o.Limits.Gap, "", parseGap), "max-gap", "allow a price to be `PERCENT` outside the market's recent range")
 	cli.DurationFlag(f, &o.Limits.Lag, "max-lag", 0, "allow a price to trail the market by `DURATION`")
 	cli.DurationFlag(f, &o.Limits.Age, "max-age", 0, "allow a price to be `DURATION` old")
 	cli.DurationFlag(f, &o.Limits.BlockAge, "max-block-age", 0, "allow the latest block to be `DURATION` old")
