@@ -46,11 +46,12 @@ func incidents() []incident {
 	}
 }
 
-// outOfScope lists the critical alerts that are about scraping or relays instead of prices, quorum or storage.
+// outOfScope lists the critical alerts that are about scraping, relays or watchers instead of prices, quorum or storage.
 func outOfScope() []string {
 	return []string{
 		"NodeDown", "TargetsLost", "NoTargets",
 		"RelayNotReady", "RelayNodesSilent", "RelayPairPaused", "RelayFeedOld", "RelayBudgetRunningOut",
+		"FeedFailing", "ChainStalled", "ContractChanged", "WatcherBlind",
 	}
 }
 
