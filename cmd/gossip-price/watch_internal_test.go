@@ -49,7 +49,7 @@ func TestWatchOnceJudgesAnyFeed(t *testing.T) {
 	expect(t, exitFailure, "no feed at that address", "", "", args(chainOwner, "--once")...)
 	expect(t, exitUsage, "", "--contract", "", append(args(good, "--once"), "--owner", chainOwner)...)
 	dir = newWatchedDir(t, "/closed")
-	expect(t, exitFailure, "can't tell…halted since the watcher started", "", "", args(good, "--once")...)
+	expect(t, exitFailure, "can't tell…last price is unknown", "", "", args(good, "--once")...)
 }
 
 func TestWatchOnceJudgesTheContract(t *testing.T) {

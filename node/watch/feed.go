@@ -102,6 +102,8 @@ func (f *feed) judge(q price.Quote, limits Limits, now time.Time) {
 	isAverage, isHalted := f.average.Of != "", errors.Is(q.Err, price.ErrHalted)
 	if !q.Price.IsZero() {
 		f.openAt = now
+	} else if min(now.Sub(f.openAt), now.Sub(f.haltedAt)) > limits.Lag { // the market may have moved unseen
+		f.openAt = time.Time{}
 	}
 	if !q.Price.IsZero() && !isAverage {
 		f.Market = q.Price
@@ -116,7 +118,7 @@ func (f *feed) judge(q price.Quote, limits Limits, now time.Time) {
 	case isOld:
 		f.Verdict, f.Detail = Failing, fmt.Sprintf("too old: the limit is %s", limits.Age)
 	case isHalted && f.openAt.IsZero():
-		f.Verdict, f.Detail = Unknown, "the market has been halted since the watcher started"
+		f.Verdict, f.Detail = Unknown, "the market is halted, and its last price is unknown"
 	case q.Price.IsZero() && !isHalted && !isAverage:
 		f.Verdict, f.Detail = Unknown, "no market price: "+whyNoPrice(q)
 	case isAverage || f.followsMarket(limits.Gap, now):

@@ -189,6 +189,23 @@ func TestHaltExcusesOnlyTheAgeOfAGoodPrice(t *testing.T) {
 	})
 }
 
+// The market may have moved while the sources were down, so a price that matched it before then proves nothing.
+func TestHaltAfterAnOutageIsNoEvidence(t *testing.T) {
+	t.Parallel()
+	with(t, "ETH-USD", func(w *world) {
+		w.halt()
+		w.expect(time.Hour, health.OK, "halted")
+		w.set(func() { w.market = "{}" })
+		w.expect(20*time.Second, health.Warning, "can't tell")
+		w.halt()
+		w.expect(time.Minute, health.OK, "halted")
+		w.set(func() { w.market = "{}" })
+		w.expect(10*time.Minute, health.Failing, "too old")
+		w.halt()
+		w.expect(10*time.Minute, health.Failing, "can't tell…last price is unknown")
+	})
+}
+
 func TestAverageMayRefillItsWindowAfterAHalt(t *testing.T) {
 	t.Parallel()
 	with(t, "AVG-USD", func(w *world) {
