@@ -862,7 +862,7 @@ groups:
         keep_firing_for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'Watcher {{ $labels.instance }} has no evidence that prices are right'
+          summary: 'Watcher {{ $labels.instance }} cannot check the prices'
           description: >-
             A watcher's RPC provider or sources fail, so a wrong price would go unnoticed.
           action: >-

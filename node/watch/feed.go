@@ -38,7 +38,7 @@ type Feed struct {
 	Verdict   Verdict         `json:"state"`
 	Detail    string          `json:"detail,omitempty"`
 
-	IsPending bool `json:"-"` // only time will tell whether the price is wrong, or merely late
+	IsPending bool `json:"-"` // the verdict is Unknown, but further polls will settle it
 }
 
 // sample is a feed's price and the market's range in one poll.
@@ -58,6 +58,9 @@ type feed struct {
 	comparedSince    time.Time
 	openAt, haltedAt time.Time // when the sources last had a price, and last reported a halt
 }
+
+// input returns the pair to fetch from the sources.
+func (f *feed) input() price.Pair { return cmp.Or(f.average.Of, f.Pair) }
 
 // reset forgets the last poll's result.
 func (f *feed) reset(v Verdict, detail string) {
@@ -113,14 +116,15 @@ func (f *feed) judge(q price.Quote, limits Limits, now time.Time) {
 	if isHalted {
 		isOld, f.haltedAt = f.openAt.Sub(f.UpdatedAt) > limits.Age, now
 	}
+	canUseLastRange := !f.openAt.IsZero() && (isHalted || isSkipped(q))
 	switch {
 	case f.Price.IsZero():
 	case isOld:
 		f.Verdict, f.Detail = Failing, fmt.Sprintf("too old: the limit is %s", limits.Age)
 	case isHalted && f.openAt.IsZero():
 		f.Verdict, f.Detail = Unknown, "the market is halted, and its last price is unknown"
-	case q.Price.IsZero() && !isHalted && !isAverage:
-		f.Verdict, f.Detail = Unknown, "no market price: "+whyNoPrice(q)
+	case q.Price.IsZero() && !isAverage && !canUseLastRange:
+		f.Verdict, f.Detail, f.IsPending = Unknown, "no market price: "+whyNoPrice(q), isSkipped(q)
 	case isAverage || f.followsMarket(limits.Gap, now):
 		if isHalted {
 			f.Verdict = Halted
@@ -132,6 +136,11 @@ func (f *feed) judge(q price.Quote, limits Limits, now time.Time) {
 		f.Verdict = Failing
 		f.Detail = fmt.Sprintf("too far: over %s from every market price of the last %s", global.Percent(limits.Gap, -1), limits.Lag)
 	}
+}
+
+// isSkipped reports whether a pair has no price because a source's limit on requests went to other pairs.
+func isSkipped(q price.Quote) bool {
+	return q.Price.IsZero() && slices.ContainsFunc(q.Sources, func(s price.SourcePrice) bool { return errors.Is(s.Err, price.ErrNotAsked) })
 }
 
 func whyNoPrice(q price.Quote) string {

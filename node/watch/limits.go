@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	excursion = 20 * time.Second // how long a price may be outside the market's range, as after a spike between two polls
-	patience  = 30 * time.Second // how long a healthy watcher may lack evidence, and the least time for a price or a block
-	// The block time is assumed until it has been measured. It is capped, so that an earlier stall excuses no other.
+	excursion   = 20 * time.Second // how long a price may be outside the market's range, as after a spike between two polls
+	outageGrace = 30 * time.Second // how long a failing RPC or source is only a warning
+	minDelay    = 30 * time.Second // the least that the defaults allow for a new price or block
+	// The block time is assumed until it has been measured. It is capped, because a recent stall would inflate it.
 	assumedBlockTime, maxBlockTime = 12 * time.Second, 15 * time.Second
 )
 
@@ -33,12 +34,12 @@ func (w *Watcher) limitsOf(pair price.Pair) Limits {
 		heartbeat = max(heartbeat, w.Policy.Heartbeat)
 	}
 	// A move waits for the next round, for its retries, and then for the blocks that mine and reveal it.
-	lag := cmp.Or(w.Limits.Lag, max(round+min(round, 2*time.Minute), patience)+5*block)
+	lag := cmp.Or(w.Limits.Lag, max(round+min(round, 2*time.Minute), minDelay)+5*block)
 	return Limits{
 		Age:      cmp.Or(w.Limits.Age, heartbeat+lag),
 		Gap:      cmp.Or(w.Limits.Gap, max(w.Relay.ThresholdOf(pair), threshold)+w.Policy.MaxDeviation),
 		Lag:      lag,
-		BlockAge: cmp.Or(w.Limits.BlockAge, max(4*block, patience)),
+		BlockAge: cmp.Or(w.Limits.BlockAge, max(4*block, minDelay)),
 	}
 }
 

@@ -31,7 +31,7 @@ type finding struct {
 	detail, remedy string
 }
 
-const noView = "no current view of the chain"
+const noView = "the chain can't be read, or has stalled"
 
 var meanings = map[Verdict]string{
 	Changed: "The owner can replace the signers, and the guardian can pause any pair.",
@@ -39,7 +39,7 @@ var meanings = map[Verdict]string{
 	Failing: "Consumers may get a wrong or stale price, or none at all.",
 }
 
-// summarize adds the checks. Missing evidence is never healthy, but one failed request doesn't make a watcher unready.
+// summarize adds the checks. An unknown verdict is never ok, but one failed request doesn't make a watcher unready.
 func (w *Watcher) summarize(r *Report, chain finding, state *admin.State) {
 	findings := []finding{chain, checkPrices(r.Feeds)}
 	switch {
@@ -57,7 +57,7 @@ func (w *Watcher) summarize(r *Report, chain finding, state *admin.State) {
 		switch {
 		case f.verdict == Healthy:
 			check.State = health.OK
-		case f.verdict == Changed, f.verdict == Unknown && r.Time.Sub(w.healthyAt) < patience:
+		case f.verdict == Changed, f.verdict == Unknown && r.Time.Sub(w.healthyAt) < outageGrace:
 			check.State = health.Warning
 		}
 		r.Checks, r.verdicts = append(r.Checks, check), append(r.verdicts, f.verdict)

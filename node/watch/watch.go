@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -47,8 +48,8 @@ type Options struct {
 // Watcher judges feeds. Its reports may be read concurrently.
 type Watcher struct {
 	Options
-	feeds  []*feed      // the contract's pairs, followed by Others
-	inputs []price.Pair // the pair to fetch for each feed
+	feeds   []*feed      // the contract's pairs, followed by Others
+	toFetch []price.Pair // those that the last poll skipped come first
 
 	blockTime  time.Duration
 	knowsRoles bool
@@ -69,8 +70,9 @@ func New(o Options) *Watcher {
 	}
 	for _, f := range w.feeds {
 		f.average = o.Market.Feeds.Averages([]price.Pair{f.Pair})[f.Pair]
-		w.inputs = append(w.inputs, cmp.Or(f.average.Of, f.Pair))
+		w.toFetch = append(w.toFetch, f.input())
 	}
+	w.toFetch = slices.Compact(slices.Sorted(slices.Values(w.toFetch)))
 	return w
 }
 
@@ -93,21 +95,22 @@ func (w *Watcher) poll(ctx context.Context) *Report {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	quotes := map[price.Pair]price.Quote{}
-	var fetching errgroup.Group
-	fetching.Go(func() error {
-		wanted := slices.Compact(slices.Sorted(slices.Values(w.inputs)))
-		return w.Market.Fetch(ctx, wanted, func(q price.Quote) { quotes[q.Pair] = q })
+	var fetching sync.WaitGroup
+	fetching.Go(func() {
+		_ = w.Market.Fetch(ctx, w.toFetch, func(q price.Quote) { quotes[q.Pair] = q }) // each quote has its own error
 	})
 	state, err := w.readChain(ctx)
-	_ = fetching.Wait() // each quote has its own error
+	fetching.Wait()
+	queried := func(pair price.Pair) float64 { return global.OneIf(!isSkipped(quotes[pair])) }
+	slices.SortStableFunc(w.toFetch, func(a, b price.Pair) int { return cmp.Compare(queried(a), queried(b)) })
 
 	report := &Report{Time: time.Now().UTC()}
 	chain := w.checkChain(state.Head, err, report.Time)
-	for i, f := range w.feeds {
+	for _, f := range w.feeds {
 		if chain.verdict != Healthy {
 			f.reset(Unknown, noView)
 		}
-		f.judge(quotes[w.inputs[i]], w.limitsOf(f.Pair), report.Time)
+		f.judge(quotes[f.input()], w.limitsOf(f.Pair), report.Time)
 		if !slices.ContainsFunc(report.Feeds, func(o Feed) bool { return o.Pair == f.Pair && o.Address == f.Address }) {
 			report.Feeds = append(report.Feeds, f.Feed) // only once, or it would break the metrics
 		}

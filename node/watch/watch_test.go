@@ -41,7 +41,7 @@ pairs:
   ETH-USD: {sources: [api], cap: 5000}
   AVG-USD: {average: ETH-USD, window: 1h}`
 
-// world is a chain with 2-second blocks and one feed with 8 decimals, and a market. Rounds last 15 seconds.
+// world is a chain with 2-second blocks and one feed with 8 decimals, and a market.
 type world struct {
 	*watch.Watcher
 	t *testing.T
@@ -54,8 +54,19 @@ type world struct {
 
 func with(t *testing.T, pair price.Pair, test func(*world)) {
 	t.Helper()
+	settings := map[string]string{"GP_PAIRS": "ETH-USD,AVG-USD", "GP_FETCHPRICEINTERVAL": "15s"}
+	withSettings(t, settings, feedsFile, []price.Pair{pair}, test)
+}
+
+// withSettings watches the same feed for each pair.
+func withSettings(t *testing.T, settings map[string]string, feedsFile string, pairs []price.Pair, test func(*world)) {
+	t.Helper()
+	var feeds []watch.Feed
+	for _, pair := range pairs {
+		feeds = append(feeds, watch.Feed{Pair: pair, Address: signing.Address{1}})
+	}
 	path := filepath.Join(t.TempDir(), "feeds.yaml")
-	cfg, err := config.Parse(map[string]string{"GP_PAIRS": "ETH-USD,AVG-USD", "GP_FETCHPRICEINTERVAL": "15s"})
+	cfg, err := config.Parse(settings)
 	for _, err := range []error{err, os.WriteFile(path, []byte(feedsFile), 0o600), cfg.ReadFeeds(path)} {
 		if err != nil {
 			t.Fatal(err)
@@ -70,13 +81,13 @@ func with(t *testing.T, pair price.Pair, test func(*world)) {
 		w.Watcher = watch.New(watch.Options{
 			Policy: node.Policy(cfg), Relay: config.Relay{Threshold: 5000, Heartbeat: time.Hour}, Market: source.New(market),
 			Chain:  admin.Reader{RPC: "https://rpc.test", Connections: []evmrpc.Connection{evmrpc.Post(w.serveRPC)}},
-			Others: []watch.Feed{{Pair: pair, Address: signing.Address{1}}},
+			Others: feeds,
 		})
 		if len(w.Ready()) == 0 {
 			t.Error("the watcher is ready before its first poll")
 		}
 		go w.Run(t.Context(), func(*watch.Report) bool { return true })
-		w.expect(time.Minute, health.OK, "1 feed within the limits")
+		w.expect(time.Minute, health.OK, global.Plural(len(pairs), "feed")+" within the limits")
 		test(w)
 	})
 }
@@ -140,6 +151,32 @@ func TestPriceMayLagButNotStayAway(t *testing.T) {
 		w.expect(5*time.Second, health.Failing, "4000…3000…too far…1.5%…40s")
 		w.push(3000)
 		w.expect(5*time.Second, health.OK, "")
+	})
+}
+
+// The API has no batch request, so each poll can query it for only some of the pairs.
+func TestDefaultRoundsWithAThresholdAndTwentyPairs(t *testing.T) {
+	t.Parallel()
+	var names []string
+	var pairs []price.Pair
+	for i := range 20 {
+		names = append(names, fmt.Sprintf("COIN%d-USD", i))
+		pairs = append(pairs, price.Pair(names[i]))
+	}
+	settings := map[string]string{
+		"GP_PAIRS": strings.Join(names, ","), "GP_DEVIATIONTHRESHOLD": "2%", "GP_HEARTBEAT": "6h", "GP_SOURCES": "api", "GP_FEEDS": "-",
+	}
+	withSettings(t, settings, `sources: {api: {url: "https://api.test/{BASE}/{QUOTE}", price: $.price}}`, pairs, func(w *world) {
+		w.trade(3900) // within the threshold plus GP_MAXDEVIATION
+		w.expect(2*time.Hour-time.Minute, health.OK, "20 feeds")
+		for usd := int64(3900); usd > 3000; usd -= 20 { // a crash, with a push every ten minutes
+			if w.trade(usd); usd%200 == 100 {
+				w.push(usd)
+			}
+			w.expect(time.Minute, health.OK, "20 feeds")
+		}
+		w.trade(2500)
+		w.expect(14*time.Minute, health.Failing, "too far…and 17 more")
 	})
 }
 
