@@ -92,3 +92,18 @@ func TestWatchTakesSomePairsOfAFeedsFile(t *testing.T) {
 		t.Errorf("got %s, want only AVG-USD", out)
 	}
 }
+
+// One operator's nodes name their feeds file in their own settings, so network.env doesn't mention it.
+func TestCommandsFindTheFeedsFileInTheDirectory(t *testing.T) {
+	t.Parallel()
+	chain, own, dir := newTestChain(t), newWatchedDir(t, ""), newOrgWithPairs(t, "ETH-USD,AVG-USD")
+	file := readFile(t, filepath.Join(own, "own.yaml")) + "  AVG-USD: {average: ETH-USD, window: 1h}\n"
+	if err := os.WriteFile(filepath.Join(dir, "feeds.yaml"), []byte(file), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, 0, "sources: api", "", "", "backtest", dir, exampleCrash, "--pair", "ETH-USD")
+	expect(t, 0, "0x", "AVG-USD", "", "contract", "pause", dir, "--pair", "ETH-USD")
+	if !t.Failed() { // without the file, the watcher would query the real exchanges
+		expect(t, 0, "4000", "", "", "watch", dir, "--rpc", chain.url, "--feed", "ETH-USD="+chain.constantFeed(4010, time.Now()), "--once")
+	}
+}

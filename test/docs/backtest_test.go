@@ -3,6 +3,7 @@
 package docs_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -42,20 +43,17 @@ func TestBacktestGuideIsUpToDate(t *testing.T) {
 	}
 	generatedFile(t, "docs/examples/crash.csv", recording.String())
 
-	dir, docs := t.TempDir(), must(filepath.Abs(root+"docs"))
+	dir := t.TempDir()
 	commands := strings.ReplaceAll(blocks(read(t, "docs/guides/backtest.md"))[0], "gossip-price ", `"$0" `)
-	shell := exec.CommandContext(t.Context(), "sh", "-ec", `ln -s "$1" docs; `+commands, cluster.Build(t), docs)
-	shell.Dir, shell.Env, shell.Stderr = dir, []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}, t.Output()
-	output := string(must(shell.Output()))
-	_, report, _ := strings.Cut(output, "\nETH-USD from ")
+	shell := exec.CommandContext(t.Context(), "sh", "-ec", `ln -s "$PWD/docs" ~; cd; `+commands, cluster.Build(t))
+	shell.Dir, shell.Env, shell.Stderr = root, []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}, t.Output()
+	output, runErr := shell.Output()
+	chart, readErr := os.ReadFile(filepath.Join(dir, "crash.svg"))
+	if err := errors.Join(runErr, readErr); err != nil {
+		t.Fatal(err)
+	}
+	_, report, _ := strings.Cut(string(output), "\nETH-USD from ")
 	summary, _, _ := strings.Cut(report, "\nWith ")
 	section(t, "backtest", "```text\nETH-USD from "+summary+"```\n")
-	generatedFile(t, "docs/backtest.svg", string(must(os.ReadFile(filepath.Join(dir, "crash.svg")))))
-}
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
+	generatedFile(t, "docs/backtest.svg", string(chart))
 }

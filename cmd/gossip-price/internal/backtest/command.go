@@ -108,7 +108,7 @@ func readVariants(dir string, o *flags) ([]backtest.Settings, error) {
 	for _, name := range names {
 		settings[name] = cmp.Or(os.Getenv(name), settings[name])
 	}
-	current, err := parseSettings("current settings", settings, o.pair)
+	current, err := parseSettings("current settings", dir, settings, o.pair)
 	if err != nil || len(o.changes) == 0 {
 		return []backtest.Settings{current}, err
 	}
@@ -121,12 +121,13 @@ func readVariants(dir string, o *flags) ([]backtest.Settings, error) {
 		}
 		settings[name] = value
 	}
-	changed, err := parseSettings(strings.Join(o.changes, " "), settings, current.Pair)
+	changed, err := parseSettings(strings.Join(o.changes, " "), dir, settings, current.Pair)
 	return []backtest.Settings{current, changed}, err
 }
 
-func parseSettings(name string, settings config.Defaults, pair price.Pair) (s backtest.Settings, err error) {
+func parseSettings(name, dir string, settings config.Defaults, pair price.Pair) (s backtest.Settings, err error) {
 	if s.Nodes, err = config.Parse(settings); err == nil {
+		cli.FindFeeds(dir, &s.Nodes)
 		err = s.Nodes.ReadFeedsWithoutSecrets()
 	}
 	if err == nil {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -42,6 +43,15 @@ func ReadPricing(dir string) (config.Defaults, error) {
 		settings["GP_FEEDS"] = filepath.Join(dir, file)
 	}
 	return settings, nil
+}
+
+// FindFeeds selects a directory's feeds.yaml, unless the settings name a feeds file. network.env doesn't mention the file if
+// each node has its own GP_FEEDS.
+func FindFeeds(dir string, cfg *config.Config) {
+	path := filepath.Join(dir, "feeds.yaml")
+	if _, err := os.Stat(path); err == nil && dir != "" {
+		cfg.FeedsFile = cmp.Or(cfg.FeedsFile, path)
+	}
 }
 
 // ExpandSigners replaces a directory in --signers with its roster, and makes its settings the defaults of --network,

@@ -100,6 +100,7 @@ func preparePause(ctx context.Context, flags *pairFlags, dir string, only bool) 
 	}
 	pairs, checked := named, []price.Pair(nil)
 	if !only {
+		cli.FindFeeds(dir, &cfg)
 		if err := cfg.ReadFeedsWithoutSecrets(); err != nil {
 			return admin.Pause{}, fmt.Errorf("%w: %w\nTo pause without the feeds file, list every pair, and pass --only", global.ErrUsage, err)
 		}

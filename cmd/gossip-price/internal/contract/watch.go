@@ -29,7 +29,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/watch"
 )
 
-// oncePatience is how long --once waits for a price that is far from the market to catch up.
+// oncePatience is how long --once waits for pending verdicts.
 const oncePatience = 45 * time.Second
 
 type watchFlags struct {
@@ -151,6 +151,7 @@ func readWatchSettings(dir string) (cfg config.Config, watched []price.Pair, err
 	if err != nil {
 		return cfg, nil, err
 	}
+	cli.FindFeeds(dir, &cfg)
 	network, err := config.Parse(map[string]string{"GP_PAIRS": cmp.Or(settings["GP_PAIRS"], os.Getenv("GP_PAIRS"))})
 	watched, cfg.Pairs = cfg.Pairs, slices.Compact(slices.Sorted(slices.Values(slices.Concat(cfg.Pairs, network.Pairs))))
 	if err == nil && cfg.FeedsFile != "" {
@@ -166,7 +167,7 @@ func watchOnce(ctx context.Context, env *cli.Env, w *watch.Watcher, asJSON bool)
 	w.Run(ctx, func(r *watch.Report) bool {
 		isPending := slices.ContainsFunc(r.Feeds, func(f watch.Feed) bool { return f.IsPending })
 		if isPending && report == nil {
-			fmt.Fprintf(env.Stderr, "a price is far from the market; waiting up to %s for it to catch up\n", oncePatience)
+			fmt.Fprintf(env.Stderr, "a price needs further comparisons with the market; waiting up to %s\n", oncePatience)
 		}
 		report = r
 		return isPending && time.Since(start) < oncePatience
