@@ -7,10 +7,13 @@ package relay
 import (
 	"fmt"
 	"math"
+	"math/big"
 	"net/http"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/config"
@@ -133,4 +136,16 @@ func TestWatcherReportsEachFaultWithinAMinute(t *testing.T) { //nolint:parallelt
 			})
 		})
 	}
+}
+
+// runCrash fails the test if one of its watchers complains.
+func TestWatcherStaysQuietInACrashWithANodeDown(t *testing.T) { //nolint:paralleltest // simulation.Run changes GOMAXPROCS
+	skip.UnlessSlow(t)
+	m := newFeeMarket(t, calmBaseFee)
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		m.openFor(n, 2*time.Second)
+		n.Nodes[3].Behaviour = simulation.Dead
+		limits := func(o *Options) { o.MaxFee, o.MaxSpend = 300*gwei, big.NewInt(5*params.Ether) }
+		m.runCrash(n, []*running{m.start(limits), m.start(limits, m.secondPayer)})
+	})
 }
