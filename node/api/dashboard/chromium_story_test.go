@@ -5,6 +5,7 @@ package dashboard_test
 import (
 	"net/url"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -99,10 +100,11 @@ func testCap(t *testing.T, b *browser, d *devnet) {
 func testAverages(t *testing.T, b *browser, d *devnet) {
 	t.Helper()
 	d.write(t, "one.csv", "time,close\n2026-01-01T00:00:00Z,102500.25\n2026-01-01T00:01:00Z,102510.26\n2026-01-01T00:02:00Z,102503\n")
-	d.write(t, "feeds.yaml", `pairs:
+	const feeds = `pairs:
   FAST-USD: {average: ETH-USD, window: 7s}
   ONE-USD: {average: ETH-USD, window: 1h}
-  TWO-USD: {average: ETH-USD, window: 2h}`)
+  TWO-USD: {average: ETH-USD, window: 2h}`
+	d.write(t, "feeds.yaml", feeds)
 	d.start(t, "ETH-USD,FAST-USD,ONE-USD,TWO-USD", "--feeds", "feeds.yaml")
 	b.visit(t, d.url()+"?pair=FAST-USD", 320, "light")
 	b.waitFor(t, shows("2 averages halted")+` && /\.\d{11}/.test(document.querySelector('.amount').title)`)
@@ -110,6 +112,14 @@ func testAverages(t *testing.T, b *browser, d *devnet) {
 		`[...document.querySelectorAll('#problems p')].filter(p => /^(ONE|TWO)-USD is halted/.test(p.innerText)).length === 2`)
 	b.inspect(t, "average", d.url()+"?pair=FAST-USD", 320, "light")
 	b.inspect(t, "average-base", d.url(), 320, "light")
+
+	// A halted average keeps its last price, so its label needs room too.
+	d.stop(t, syscall.SIGINT)
+	d.write(t, "feeds.yaml", strings.Replace(feeds, "7s", "3h", 1))
+	d.start(t, "ETH-USD,FAST-USD,ONE-USD,TWO-USD", "--feeds", "feeds.yaml")
+	b.visit(t, d.url(), 320, "light")
+	b.waitFor(t, shows("3 averages halted"))
+	b.inspect(t, "average-halted", d.url(), 320, "light")
 }
 
 func testFoldsAndCopy(t *testing.T, b *browser, d *devnet) {
