@@ -19,7 +19,7 @@ import (
 type Revocation struct {
 	Call
 	Stolen         []signing.Address `json:"stolen"`
-	Banned         []signing.Address `json:"banned"` // empty if the contract wasn't read
+	Removed        []signing.Address `json:"removed"` // empty if the contract wasn't read
 	QuorumIsStolen bool              `json:"quorum_is_stolen"`
 	Warnings       []string          `json:"warnings"`
 }
@@ -104,7 +104,7 @@ func (n Network) Revoke(ctx context.Context, incident Incident, state State, now
 		warnings = append(warnings, "stop the nodes that use the stolen keys first, or they keep signing until "+
 			global.RFC3339(periods[0].From)+", and the contract rejects those prices")
 	}
-	r := Revocation{Call: calls[0], Stolen: incident.Stolen, Banned: []signing.Address{}, QuorumIsStolen: isQuorum, Warnings: warnings}
+	r := Revocation{Call: calls[0], Stolen: incident.Stolen, Removed: []signing.Address{}, QuorumIsStolen: isQuorum, Warnings: warnings}
 	if incident.ReadErr != nil {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the contract was not checked (%v), so make sure that it is this "+
 			"network's and that the roster is current; if its maxAge isn't %d s, pass --max-age", incident.ReadErr, r.MaxAge))
@@ -119,18 +119,18 @@ func (n Network) Revoke(ctx context.Context, incident Incident, state State, now
 func (r *Revocation) describeBans(state State, kept roster.Term, now time.Time) {
 	for _, term := range state.Terms {
 		for _, key := range term.Without(kept) {
-			if r.Function == "revoke" && term.From.After(now) && !slices.Contains(r.Banned, key) {
+			if r.Function == "revoke" && term.From.After(now) && !slices.Contains(r.Removed, key) {
 				r.Warnings = append(r.Warnings, fmt.Sprintf("if mined after %s, the call also bans %s", global.RFC3339(term.From), key))
-			} else if r.Function == "revoke" && !slices.Contains(r.Banned, key) {
-				r.Banned = append(r.Banned, key)
+			} else if r.Function == "revoke" && !slices.Contains(r.Removed, key) {
+				r.Removed = append(r.Removed, key)
 			}
 		}
 	}
-	slices.SortFunc(r.Banned, signing.Address.Compare)
-	for _, key := range (roster.Term{Members: r.Banned}).Without(roster.Term{Members: r.Stolen}) {
+	slices.SortFunc(r.Removed, signing.Address.Compare)
+	for _, key := range (roster.Term{Members: r.Removed}).Without(roster.Term{Members: r.Stolen}) {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("%s isn't in --stolen, but will need a new key to rejoin", key))
 	}
-	if spared := (roster.Term{Members: r.Stolen}).Without(roster.Term{Members: r.Banned}); len(spared) > 0 {
+	if spared := (roster.Term{Members: r.Stolen}).Without(roster.Term{Members: r.Removed}); len(spared) > 0 {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the call doesn't ban every stolen key, so an older call could "+
 			"restore one; after it, send ban(address[]) with %s", strings.ReplaceAll(fmt.Sprint(spared), " ", ",")))
 	}
