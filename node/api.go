@@ -46,6 +46,9 @@ func listPairs(cfg config.Config, order []price.Pair) []price.Pair {
 // MadeUp reports whether the node's source generates synthetic prices for a pair.
 func (n *Node) MadeUp(pair price.Pair) bool { return n.fetches.IsSynthetic(pair) }
 
+// Inputs returns what each pair is derived from. The caller must not modify the result.
+func (n *Node) Inputs() price.Inputs { return n.inputs }
+
 // Series returns the time series of the network's stored prices.
 func (n *Node) Series() *store.Series { return n.series }
 

@@ -45,7 +45,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{memory: m, opened: opened, listedPairs: listPairs(cfg, parts.PairOrder)}
+	n := &Node{memory: m, opened: opened, listedPairs: listPairs(cfg, parts.PairOrder), inputs: cfg.Inputs()}
 	announcer := newAnnouncer(env, m, parts.Observe)
 	n.addStoring(env, stores, announcer)
 

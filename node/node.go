@@ -87,6 +87,7 @@ type Node struct {
 
 	// Used to serve requests.
 	listedPairs []price.Pair
+	inputs      price.Inputs
 	series      *store.Series
 	page        http.Handler
 

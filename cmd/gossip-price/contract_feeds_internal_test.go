@@ -132,7 +132,7 @@ func TestFeedGetsEnoughDecimalsOrTheCommandAsks(t *testing.T) {
 		}
 		want := cmp.Or(c.decimals, map[string]string{"TINY-USD": "18"}[c.pair], "8")
 		expect(t, exitFailure, fmt.Sprintf("addFeed(%q, %s)", c.pair, want), "", "", check...)
-		chain.create(expect(t, 0, "0x", "with "+want+" decimals", "", view...))
+		expect(t, 0, "0x", "with "+want+" decimals", "", view...)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestContractFeedDeploysOnlyForAPairWithAFeed(t *testing.T) {
 		return append([]string{"contract", "feed", address, "--pair", pair, "--url", node}, more...)
 	}
 	expect(t, exitUsage, "", "pass --decimals", "", args("BTC-ETH")...)
-	feed := chain.create(expect(t, 0, "0x", "BTC-ETH", "", args("btc/eth", "--decimals", "18")...))
+	feed := chain.createView(expect(t, 0, "0x", "BTC-ETH", "", args("btc/eth", "--decimals", "18")...))
 	results := map[string]string{"description": "BTC-ETH", "decimals": "18", "gossipPrice": address}
 	for function, want := range results {
 		if got, err := chain.query("PriceFeed", feed, function); err != nil || fmt.Sprint(got[0]) != want {
@@ -167,4 +167,34 @@ func TestContractFeedDeploysOnlyForAPairWithAFeed(t *testing.T) {
 	}
 	expect(t, exitUsage, "", "check its spelling", "", args("ETH-UDS", "--decimals", "8")...)
 	expect(t, exitFailure, "", "ETH-USD has no feed", "", args("ETH-USD", "--rpc", chain.url)...)
+}
+
+// A consumer that copies an address between chains must get the same pair, or no price.
+func TestViewAddressCommitsToItsPairAndDecimals(t *testing.T) {
+	t.Parallel()
+	dir := newOrgDir(t)
+	views := map[string]string{} // by address
+	for _, order := range [][]string{{"ETH-USD 8", "BTC-USD 8", "ETH-USD 18"}, {"BTC-USD 8", "ETH-USD 18", "ETH-USD 8"}} {
+		chain := newTestChain(t)
+		contract := chain.addFeeds(chain.deploy(dir), "ETH-USD", "BTC-USD")
+		for _, view := range order {
+			pair, decimals, _ := strings.Cut(view, " ")
+			args := []string{"contract", "feed", contract, "--pair", pair, "--decimals", decimals, "--rpc", chain.url}
+			_, data, stderr := gp(t, "", args...)
+			if _, err := chain.run(callArguments{Data: hexutil.MustDecode(strings.TrimSpace(data))}, false); err == nil {
+				t.Errorf("%s can be deployed without the factory", view)
+			}
+			address := chain.createView(data)
+			if other := cmp.Or(views[address], view); other != view || !strings.Contains(stderr, address) {
+				t.Errorf("%s is at %s, as is %s, and the command said:\n%s", view, address, other, stderr)
+			}
+			views[address] = view
+			expect(t, exitFailure, "", "already exists at "+address, "", args...)
+		}
+		chain.setCode(factory, nil)
+		expect(t, exitFailure, "", "no CREATE2 factory", "", append(feedArgs(contract, chain.url), "--decimals", "6")...)
+	}
+	if len(views) != 3 {
+		t.Errorf("got the views %v, want the same three on both chains", views)
+	}
 }

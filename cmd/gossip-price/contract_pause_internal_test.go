@@ -1,7 +1,11 @@
 package main
 
 import (
+	"cmp"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -11,7 +15,9 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/api"
 )
 
 func (c *testChain) pauseArgs(command, address, pair string, more ...string) []string {
@@ -63,11 +69,12 @@ func TestContractPauseAcceptsOnlyAKnownPair(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
 	dir := newOrgWithPairs(t, "BTC-USD")
+	node := nodeWithInputs(t, newOrgWithPairs(t, derivedPairs), "gossip-price")
 	address := chain.deploy(dir)
 	expect(t, exitUsage, "", "doesn't sign BTC-USD", "", chain.pauseArgs("pause", address, "BTC-USD")...)
 	expect(t, exitUsage, "", "doesn't sign ETH-USD", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
 	chain.send(address, expect(t, 0, "0x", "", "", chain.pauseArgs("pause", address, "BTC-USD", dir)...))
-	expect(t, 0, `"function":"resume","pair":"BTC-USD"`, "", "", chain.pauseArgs("resume", address, "BTC-USD", "--nothing-wrong", "--json")...)
+	expect(t, 0, `"function":"resume","pair":"BTC-USD"`, "", "", chain.pauseArgs("resume", address, "BTC-USD", "--nothing-wrong", "--json", "--url", node)...)
 }
 
 func TestContractPauseRejectsTheWrongContractButNotAnUnreachableOne(t *testing.T) {
@@ -78,7 +85,7 @@ func TestContractPauseRejectsTheWrongContractButNotAnUnreachableOne(t *testing.T
 	for wrong, want := range map[string]string{
 		chain.deploy(dir, "--network", "other"): `belongs to network "other"`,
 		repeatedAddress(9):                      "no contract",
-		chain.create(expect(t, 0, "0x", "", "", feedArgs(address, chain.url)...)): "is not a GossipPrice",
+		chain.createView(expect(t, 0, "0x", "", "", feedArgs(address, chain.url)...)): "is not a GossipPrice",
 	} {
 		expect(t, exitFailure, "", want, "", chain.pauseArgs("pause", wrong, "ETH-USD", dir)...)
 	}
@@ -99,6 +106,8 @@ func TestContractPauseWorksWithABrokenRoster(t *testing.T) {
 	expect(t, 0, "0x", "from the owner", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
 }
 
+const derivedPairs = "AVG-USD,BTC-USD,ETH-USD,LST-USD,USDT-USD"
+
 const derivedFeeds = `
 sources:
   staking: {url: "https://staking.example/rate?key=${KEY}", price: $.rate, pair: LST-ETH}
@@ -112,7 +121,7 @@ pairs:
 
 func newOrgWithDerivedPairs(t *testing.T) string {
 	t.Helper()
-	dir := newOrgWithPairs(t, "AVG-USD,BTC-USD,ETH-USD,LST-USD,USDT-USD\nGP_SHAREDFEEDS=true")
+	dir := newOrgWithPairs(t, derivedPairs+"\nGP_SHAREDFEEDS=true")
 	if err := os.WriteFile(filepath.Join(dir, "feeds.yaml"), []byte(derivedFeeds), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -167,4 +176,65 @@ func TestContractResumeKeepsAnAveragePausedForItsWindow(t *testing.T) {
 	expect(t, exitFailure, "", end, "", chain.pauseArgs("resume", address, "AVG-USD", dir, "--nothing-wrong")...)
 	chain.send(address, expect(t, 0, "0x", "", "", resume("all", wrong.Add(time.Hour))...))
 	expect(t, exitFailure, "", "is not paused", "", resume("all", wrong)...)
+}
+
+// nodeWithInputs returns the URL of a node that has the directory's settings, and derivedFeeds.
+func nodeWithInputs(t *testing.T, dir, network string) string {
+	t.Helper()
+	directory, err := cli.ReadDirectory(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	directory.FeedsFile = filepath.Join(t.TempDir(), "feeds.yaml")
+	if err := errors.Join(os.WriteFile(directory.FeedsFile, []byte(derivedFeeds), 0o600), directory.ReadFeedsWithoutSecrets()); err != nil {
+		t.Fatal(err)
+	}
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(api.Inputs{Network: cmp.Or(network, directory.Network), Pairs: directory.Inputs()})
+	}))
+	t.Cleanup(node.Close)
+	return node.URL
+}
+
+func TestContractPauseAndResumeAskANodeIfOnlyTheNodesHaveTheFeedsFile(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgWithPairs(t, derivedPairs)
+	node := nodeWithInputs(t, dir, "")
+	address := chain.addFeeds(chain.deploy(dir), "ETH-USD", "LST-USD", "AVG-USD")
+	pause := chain.pauseArgs("pause", address, "ETH-USD", dir, "--url", node)
+	chain.send(address, expect(t, 0, "0x", `pauseMany(["ETH-USD", "LST-USD", "AVG-USD"])`, "", pause...))
+
+	wrong := global.RFC3339(time.Now().Add(-2 * time.Hour))
+	resume := chain.pauseArgs("resume", address, "all", dir, "--url", node, "--wrong-from", wrong, "--wrong-until", wrong)
+	expect(t, exitFailure, "", "AVG-USD averages wrong prices of LST-USD", "", resume...)
+}
+
+func TestContractPauseAndResumeNeverGuessThatNoPairIsDerived(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgWithPairs(t, derivedPairs)
+	otherNetwork := nodeWithInputs(t, dir, "other")
+	withoutTheRoute := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(withoutTheRoute.Close)
+	address := chain.addFeeds(chain.deploy(dir), "ETH-USD", "LST-USD")
+	const advice = "--url…GP_FEEDS"
+	for _, node := range []string{otherNetwork, withoutTheRoute.URL, nodeWithPrices(t, nil)} {
+		pause := chain.pauseArgs("pause", address, "ETH-USD", "--url", node)
+		expect(t, exitUsage, "", advice+"…\n…--only", "", append(pause, dir)...)
+		expect(t, exitUsage, "", advice+"…\n…--only", "", pause...) // only the contract shows that there are other pairs
+		chain.send(address, expect(t, 0, "0x", "", "", append(pause, "--only")...))
+		expect(t, exitUsage, "", advice, "", chain.pauseArgs("resume", address, "ETH-USD", dir, "--url", node, "--nothing-wrong")...)
+	}
+}
+
+func TestContractResumeReadsAFeedsFileThatTheSettingsDoNotName(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgWithPairs(t, derivedPairs)
+	chain.check(os.WriteFile(filepath.Join(dir, "feeds.yaml"), []byte(derivedFeeds), 0o600))
+	address := chain.addFeeds(chain.deploy(dir), "LST-USD", "AVG-USD")
+	chain.send(address, expect(t, 0, "0x", "", "", chain.pauseArgs("pause", address, "LST-USD", dir)...))
+	expect(t, exitFailure, "", "resume that pair first", "", chain.pauseArgs("resume", address, "AVG-USD", dir, "--nothing-wrong")...)
 }

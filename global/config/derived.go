@@ -22,29 +22,21 @@ func (c *Config) ReadFeedsWithoutSecrets() error {
 	return (&parser{feedProblems: formatProblems(c.FeedsFile, problems)}).err()
 }
 
-// WithDerived returns the given pairs, followed by each signed pair that is wrong if one of those is: an average, or a
-// converted pair without two direct sources to overrule its leg. checked has the converted pairs that do have them.
-func (c *Config) WithDerived(pairs []price.Pair) (all, checked []price.Pair) {
+// Inputs returns what each signed pair is derived from.
+func (c *Config) Inputs() price.Inputs {
 	defaults, averages := c.feedSettings(false).Defaults, c.Feeds.Averages(c.Pairs)
-	all = slices.Clone(pairs)
-	for i := 0; i < len(all); i++ {
-		for _, pair := range c.Pairs {
-			isConverted, direct := false, 0
-			for _, ref := range c.Feeds.Feed(pair, defaults).Sources {
-				if ref.Via == "" {
-					direct++
-				} else if c.Feeds.Leg(ref.Via, pair.Quote(), defaults).Pair == all[i] {
-					isConverted = true
-				}
-			}
-			switch {
-			case slices.Contains(all, pair):
-			case averages[pair].Of == all[i], isConverted && direct < 2:
-				all = append(all, pair)
-			case isConverted && !slices.Contains(checked, pair):
-				checked = append(checked, pair)
+	inputs := price.Inputs{}
+	for _, pair := range c.Pairs {
+		input, direct := price.Input{Average: averages[pair].Of, WindowMs: averages[pair].Window.Milliseconds()}, 0
+		for _, ref := range c.Feeds.Feed(pair, defaults).Sources {
+			if ref.Via == "" {
+				direct++
+			} else if leg := c.Feeds.Leg(ref.Via, pair.Quote(), defaults).Pair; !slices.Contains(input.Legs, leg) {
+				input.Legs = append(input.Legs, leg)
 			}
 		}
+		input.IsChecked = len(input.Legs) > 0 && direct >= 2
+		inputs[pair] = input
 	}
-	return all, slices.DeleteFunc(checked, func(pair price.Pair) bool { return slices.Contains(all, pair) })
+	return inputs
 }

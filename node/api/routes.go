@@ -137,6 +137,11 @@ func (s *Server) roundRoutes() []route {
 			endpoint: jsonEndpoint(s, roundAtTime),
 		},
 		{
+			path:     "/v1/inputs",
+			summary:  "List the pairs that this node averages or converts to get each pair's price.",
+			endpoint: jsonEndpoint(s, getInputs),
+		},
+		{
 			path:     "/v1/network",
 			summary:  "List the network's members, their status and any problems.",
 			endpoint: jsonEndpoint(s, listMembers),

@@ -149,6 +149,8 @@ func (l *lender) pause() (wrongUpdate string) {
 	l.expect(l.mustFail(pause), unauthorized) // there is no guardian by default
 	l.expect(l.run(l.guide("contracts", "setGuardian", "0xGUARDIAN", guardian)), receiptSucceeded)
 
+	l.expect(l.run("GP_FEEDS= gossip-price contract pause acme --pair ETH-USD"), `["ETH-USD", "RETH-USD"]`) // asks the node
+
 	l.run("FIRST=$(date +%s)")
 	l.exchanges.set(market{"BTC-USD": "1000"})
 	l.awaitPrices(market{"BTC-USD": "1000"})
@@ -207,7 +209,7 @@ func (l *lender) revokeQuorum() (banned []string) {
 	l.expectNoBTCPrice(l.blockOf(output))
 	l.run("sed -i.old 's/= node4 /= node4b /' acme/local.sh")
 	for _, name := range stolen {
-		banned = append(banned, l.find(`(?s)never sign again.*(0x\w{40})  `+name+`\n`, output))
+		banned = append(banned, l.find(`(?s)other signers:.*(0x\w{40})  `+name+`\n`, output))
 		l.start("sh acme/local.sh " + name + "b")
 	}
 	l.awaitPrices(market{"BTC-USD": "98000.12345678", "ETH-USD": "2500", "RETH-USD": "2900"})

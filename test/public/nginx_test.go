@@ -76,7 +76,7 @@ func testRoutes(t *testing.T, s *site) {
 		"/v1/roster", "/v1/stream", "/v1/candles", "/v1/candles.csv",
 		"/v1/prices", "/v1/prices.csv", "/v1/prices/latest", "/v1/prices/{id}", "/v1/rounds", "/v1/rounds/{round}",
 	}
-	private := []string{"/metrics", "/healthz", "/readyz", "/v1/checks", "/v1/summary", "/v1/network"}
+	private := []string{"/metrics", "/healthz", "/readyz", "/v1/checks", "/v1/summary", "/v1/network", "/v1/inputs"}
 
 	c := s.newClient(t)
 	var document struct{ Paths map[string]any }

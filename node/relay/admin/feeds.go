@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"math/big"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -139,29 +137,4 @@ func (n Network) chooseDecimals(state State, feed Feed) (uint8, error) {
 		return MaxDecimals, nil
 	}
 	return 0, global.Usagef("%d decimals are too few for %s at %s", decimals, feed.Pair, latest)
-}
-
-// View is the creation transaction for a PriceFeed, with its constructor arguments decoded.
-type View struct {
-	Creation
-	GossipPrice signing.Address `json:"gossip_price"`
-	Pair        price.Pair      `json:"pair"`
-	Decimals    uint8           `json:"decimals"`
-}
-
-// NewView returns the transaction that creates a PriceFeed, or an error if it would revert. If the contract wasn't
-// read, state has only an Address.
-func (n Network) NewView(ctx context.Context, state State, feed Feed) (v View, err error) {
-	if state.deployed != nil && state.Pairs[feed.Pair].Feed == (signing.Address{}) {
-		return v, fmt.Errorf("%s has no feed; check its spelling, or have the owner add one with 'contract check --feeds-for'",
-			feed.Pair)
-	}
-	v = View{GossipPrice: state.Address, Pair: feed.Pair}
-	if v.Decimals, err = n.chooseDecimals(state, feed); err != nil {
-		return v, fmt.Errorf("%w; pass --decimals 18, or what the feed's consumer expects", err)
-	}
-	if v.Creation, err = NewCreation("PriceFeed", v.GossipPrice, v.Pair, v.Decimals); err != nil || state.deployed == nil {
-		return v, err
-	}
-	return v, contracts.PlainError(state.deployed.Simulate(ctx, state.Owner, nil, v.Data), state.rpc)
 }

@@ -21,11 +21,13 @@ const pairsHelp = `
 
 Each pair must be in GP_PAIRS, or have a feed or a pause in the contract. The
 settings come from DIR, a directory created by 'org new', or else from the
-environment. See docs/guides/contracts.md for the whole procedure.` + legacyHelp
+environment. To tell which pairs are derived from others, the command needs the
+feeds file, or the node at --url. See docs/guides/contracts.md.` + legacyHelp
 
 // pairFlags holds the flags that contract pause and contract resume share.
 type pairFlags struct {
 	list string
+	url  *string
 	json bool
 
 	set *pflag.FlagSet
@@ -36,6 +38,7 @@ func (p *pairFlags) register(c *cobra.Command) {
 	cli.TextFlag(p.set, &p.list, "pair", "comma-separated `PAIRS` to "+c.Name()+", or 'all'")
 	cli.RejectRepeats(p.set, "pair")
 	targetFlags(p.set)
+	p.url = cli.URLFlag(c)
 	p.set.BoolVar(&p.json, "json", false, "print the calldata and the pairs' state as JSON")
 	c.Args = cli.OptionalArg
 }
@@ -98,14 +101,15 @@ func preparePause(ctx context.Context, flags *pairFlags, dir string, only bool) 
 	if err != nil {
 		return admin.Pause{}, err
 	}
-	pairs, checked := named, []price.Pair(nil)
+	const orOnly = "%w\nTo pause just the pairs that you list, pass --only"
+	var inputs price.Inputs
+	var doubt error
 	if !only {
-		cli.FindFeeds(dir, &cfg)
-		if err := cfg.ReadFeedsWithoutSecrets(); err != nil {
-			return admin.Pause{}, fmt.Errorf("%w: %w\nTo pause without the feeds file, list every pair, and pass --only", global.ErrUsage, err)
+		if inputs, doubt, err = readInputs(ctx, dir, *flags.url, cfg); err != nil {
+			return admin.Pause{}, fmt.Errorf(orOnly, err)
 		}
-		pairs, checked = cfg.WithDerived(named)
 	}
+	pairs, checked := inputs.WithDerived(named)
 	state, readErr, err := readUrgently(ctx, flags.set, admin.Query{Pairs: pairs})
 	if err != nil {
 		return admin.Pause{}, err
@@ -115,13 +119,13 @@ func preparePause(ctx context.Context, flags *pairFlags, dir string, only bool) 
 			return admin.Pause{}, fmt.Errorf("%w: --pair: %w", global.ErrUsage, err)
 		}
 	}
+	if doubt != nil && state.HasOtherPairs(ctx, pairs, cfg.Pairs) {
+		return admin.Pause{}, fmt.Errorf(orOnly, doubt)
+	}
 	p, err := network.Pause(ctx, pairs, state, readErr)
 	if len(checked) > 0 {
 		p.Warnings = append(p.Warnings, "the call doesn't pause "+health.Named(checked, ", ")+
 			", because direct sources overrule the converted ones; if a price is wrong anyway, add it to --pair")
-	}
-	if !only && cfg.Feeds == nil && (dir == "" || len(cfg.Pairs) > len(pairs)) {
-		p.Warnings = append(p.Warnings, "no feeds file was read; if the nodes have one, set GP_FEEDS, or the call may miss derived pairs")
 	}
 	return p, err
 }

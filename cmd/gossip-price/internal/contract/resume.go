@@ -21,7 +21,6 @@ import (
 type resumeFlags struct {
 	pairFlags
 	from, until  string
-	url          *string
 	nothingWrong bool
 }
 
@@ -44,7 +43,6 @@ reverts if one of the pairs is paused again before it is mined.` + pairsHelp,
   gossip-price contract resume acme --pair all --nothing-wrong`,
 	}
 	flags.register(c)
-	flags.url = cli.URLFlag(c)
 	cli.StartFlag(flags.set, &flags.from, "wrong-from", "`TIME` of the first wrong round")
 	cli.TimeFlag(flags.set, &flags.until, "wrong-until", "`TIME` of the last wrong round")
 	flags.set.BoolVar(&flags.nothingWrong, "nothing-wrong", false, "the pause was a mistake, and every signed price was right")
@@ -78,7 +76,11 @@ func (f *resumeFlags) wrongRounds(round time.Duration) (from, until uint32, _ er
 func prepareResume(ctx context.Context, flags *resumeFlags, dir string) (admin.Pause, error) {
 	network, cfg, pairs, readErr := flags.read(dir)
 	from, until, err := flags.wrongRounds(network.Round)
-	if err := cmp.Or(readErr, err, cfg.ReadFeedsWithoutSecrets()); err != nil {
+	if err := cmp.Or(readErr, err); err != nil {
+		return admin.Pause{}, err
+	}
+	inputs, doubt, err := readInputs(ctx, dir, *flags.url, cfg)
+	if err != nil {
 		return admin.Pause{}, err
 	}
 	known := slices.Compact(slices.Sorted(slices.Values(slices.Concat(pairs, cfg.Pairs))))
@@ -91,7 +93,10 @@ func prepareResume(ctx context.Context, flags *resumeFlags, dir string) (admin.P
 		pairs = slices.Clone(paused)
 	}
 	network.Latest = nodePrices(ctx, *flags.url)
-	p, err := network.Resume(ctx, pairs, cfg.Feeds.Averages(pairs), state, from, until)
+	p, err := network.Resume(ctx, pairs, inputs.Averages(pairs), state, from, until)
+	if err == nil && doubt != nil && state.HasOtherPairs(ctx, pairs[:1], known) { // an average needs a second pair
+		return admin.Pause{}, doubt
+	}
 	if others := slices.DeleteFunc(paused, func(pair price.Pair) bool { return slices.Contains(pairs, pair) }); len(others) > 0 {
 		p.Warnings = append(p.Warnings, "the call doesn't resume "+health.Named(others, ", "))
 	}
