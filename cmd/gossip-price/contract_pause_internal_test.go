@@ -69,7 +69,7 @@ func TestContractPauseAcceptsOnlyAKnownPair(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
 	dir := newOrgWithPairs(t, "BTC-USD")
-	node := nodeWithInputs(t, newOrgWithPairs(t, derivedPairs), "gossip-price")
+	node := nodeWithInputs(t, newOrgWithPairs(t, derivedPairs), "")
 	address := chain.deploy(dir)
 	expect(t, exitUsage, "", "doesn't sign BTC-USD", "", chain.pauseArgs("pause", address, "BTC-USD")...)
 	expect(t, exitUsage, "", "doesn't sign ETH-USD", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
@@ -150,7 +150,7 @@ func TestContractPauseIncludesDerivedPairs(t *testing.T) {
 	expect(t, exitUsage, "", "feeds.yaml", "", chain.checkArgs(dir, address)...)
 	chain.check(os.Remove(filepath.Join(dir, "feeds.yaml")))
 	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address)...)
-	expect(t, exitUsage, "", "feeds.yaml…\n…--only", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
+	expect(t, exitUsage, "", "feeds.yaml", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...)
 	expect(t, 0, "0x", "", "", chain.pauseArgs("pause", address, "all", dir)...)
 }
 
@@ -178,15 +178,18 @@ func TestContractResumeKeepsAnAveragePausedForItsWindow(t *testing.T) {
 	expect(t, exitFailure, "", "is not paused", "", resume("all", wrong)...)
 }
 
-// nodeWithInputs returns the URL of a node that has the directory's settings, and derivedFeeds.
+// nodeWithInputs returns the URL of a node that has the directory's settings, and derivedFeeds if it has several pairs.
 func nodeWithInputs(t *testing.T, dir, network string) string {
 	t.Helper()
 	directory, err := cli.ReadDirectory(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	directory.FeedsFile = filepath.Join(t.TempDir(), "feeds.yaml")
-	if err := errors.Join(os.WriteFile(directory.FeedsFile, []byte(derivedFeeds), 0o600), directory.ReadFeedsWithoutSecrets()); err != nil {
+	if len(directory.Pairs) > 1 {
+		directory.FeedsFile = filepath.Join(t.TempDir(), "feeds.yaml")
+		err = errors.Join(os.WriteFile(directory.FeedsFile, []byte(derivedFeeds), 0o600), directory.ReadFeedsWithoutSecrets())
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -208,7 +211,7 @@ func TestContractPauseAndResumeAskANodeIfOnlyTheNodesHaveTheFeedsFile(t *testing
 
 	wrong := global.RFC3339(time.Now().Add(-2 * time.Hour))
 	resume := chain.pauseArgs("resume", address, "all", dir, "--url", node, "--wrong-from", wrong, "--wrong-until", wrong)
-	expect(t, exitFailure, "", "AVG-USD averages wrong prices of LST-USD", "", resume...)
+	expect(t, exitFailure, "", "AVG-USD is derived from wrong prices of LST-USD", "", resume...)
 }
 
 func TestContractPauseAndResumeNeverGuessThatNoPairIsDerived(t *testing.T) {
@@ -219,11 +222,15 @@ func TestContractPauseAndResumeNeverGuessThatNoPairIsDerived(t *testing.T) {
 	withoutTheRoute := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(withoutTheRoute.Close)
 	address := chain.addFeeds(chain.deploy(dir), "ETH-USD", "LST-USD")
+	incomplete := chain.pauseArgs("pause", address, "ETH-USD", dir, "--url", nodeWithInputs(t, newOrgDir(t), ""))
+	expect(t, exitUsage, "", "the node doesn't sign AVG-USD", "", incomplete...)
+	unconfirmed := []string{"contract", "pause", "--pair", "ETH-USD", "--url", withoutTheRoute.URL}
+	expect(t, exitUsage, "", "can't tell", "", unconfirmed...) // neither a directory nor a contract
 	const advice = "--url…GP_FEEDS"
 	for _, node := range []string{otherNetwork, withoutTheRoute.URL, nodeWithPrices(t, nil)} {
 		pause := chain.pauseArgs("pause", address, "ETH-USD", "--url", node)
-		expect(t, exitUsage, "", advice+"…\n…--only", "", append(pause, dir)...)
-		expect(t, exitUsage, "", advice+"…\n…--only", "", pause...) // only the contract shows that there are other pairs
+		expect(t, exitUsage, "", advice+"…\n…\n…--only", "", append(pause, dir)...)
+		expect(t, exitUsage, "", advice+"…\n…\n…--only", "", pause...) // only the contract shows that there are other pairs
 		chain.send(address, expect(t, 0, "0x", "", "", append(pause, "--only")...))
 		expect(t, exitUsage, "", advice, "", chain.pauseArgs("resume", address, "ETH-USD", dir, "--url", node, "--nothing-wrong")...)
 	}
@@ -237,4 +244,43 @@ func TestContractResumeReadsAFeedsFileThatTheSettingsDoNotName(t *testing.T) {
 	address := chain.addFeeds(chain.deploy(dir), "LST-USD", "AVG-USD")
 	chain.send(address, expect(t, 0, "0x", "", "", chain.pauseArgs("pause", address, "LST-USD", dir)...))
 	expect(t, exitFailure, "", "resume that pair first", "", chain.pauseArgs("resume", address, "AVG-USD", dir, "--nothing-wrong")...)
+}
+
+func TestContractPauseTrustsANodeWhereTheSendersCopyIsLacking(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgWithPairs(t, derivedPairs)
+	node, address := nodeWithInputs(t, dir, ""), chain.deploy(dir)
+	withFeeds := func(text string) string {
+		dir := newOrgWithPairs(t, derivedPairs)
+		chain.check(os.WriteFile(filepath.Join(dir, "feeds.yaml"), []byte(text), 0o600))
+		return dir
+	}
+	for _, dirs := range [][]string{
+		nil,
+		{newOrgDir(t)}, // from before the other pairs were added
+		{withFeeds("pairs: {}")},
+		{withFeeds("pears: {}")},
+		{newOrgWithPairs(t, derivedPairs+"\nGP_FEEDS=/etc/gossip-price-feeds/feeds.yaml")},
+	} {
+		args := chain.pauseArgs("pause", address, "ETH-USD", append(dirs, "--url", node)...)
+		expect(t, 0, "0x", `pauseMany(["ETH-USD", "LST-USD", "AVG-USD"])`, "", args...)
+	}
+	expect(t, 0, "0x", `pauseMany(["AVG-USD", "BTC-USD"`, "", chain.pauseArgs("pause", address, "all", newOrgDir(t), "--url", node)...)
+}
+
+func TestContractResumeWithdrawsTheWrongRoundsOfAConvertedPairToo(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgWithDerivedPairs(t)
+	address := chain.addFeeds(chain.deploy(dir), "ETH-USD", "LST-USD")
+	chain.send(address, expect(t, 0, "0x", "", "", chain.pauseArgs("pause", address, "ETH-USD", dir)...))
+	wrong := global.RFC3339(time.Now().Add(-2 * time.Hour).Truncate(time.Hour))
+	resume := func(pair string) []string {
+		return chain.pauseArgs("resume", address, pair, dir, "--wrong-from", wrong, "--wrong-until", wrong)
+	}
+	expect(t, exitFailure, "", "resume that pair first", "", resume("LST-USD")...)
+	chain.send(address, expect(t, 0, "0x", "", "", resume("ETH-USD")...))
+	expect(t, exitFailure, "", "--wrong-until "+wrong, "", chain.pauseArgs("resume", address, "LST-USD", dir, "--nothing-wrong")...)
+	chain.send(address, expect(t, 0, "0x", "", "", resume("LST-USD")...))
 }

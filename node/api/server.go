@@ -125,7 +125,7 @@ func nodeAs[N Checker](attached Checker) (N, error) {
 	case isStarting:
 		return node, errStarting
 	}
-	return node, problemf(http.StatusNotFound, "bootstrap nodes and relays do not serve prices; use a gossip node")
+	return node, problemf(http.StatusNotFound, "this kind of process does not serve that path; use a gossip node")
 }
 
 // Metrics returns the registry exposed at /metrics.

@@ -209,7 +209,7 @@ func (l *lender) revokeQuorum() (banned []string) {
 	l.expectNoBTCPrice(l.blockOf(output))
 	l.run("sed -i.old 's/= node4 /= node4b /' acme/local.sh")
 	for _, name := range stolen {
-		banned = append(banned, l.find(`(?s)other signers:.*(0x\w{40})  `+name+`\n`, output))
+		banned = append(banned, l.find(`(?s)other signers.*(0x\w{40})  `+name+`\n`, output))
 		l.start("sh acme/local.sh " + name + "b")
 	}
 	l.awaitPrices(market{"BTC-USD": "98000.12345678", "ETH-USD": "2500", "RETH-USD": "2900"})

@@ -61,7 +61,7 @@ func (n Network) Pause(ctx context.Context, pairs []price.Pair, state State, rea
 // Resume returns the call that ends the pairs' pause, or an error if it would revert. The wrong rounds start from
 // wrongFrom through wrongUntil, in Unix seconds. Both are 0 if no round was wrong.
 func (n Network) Resume(
-	ctx context.Context, pairs []price.Pair, averages map[price.Pair]price.Average, state State, wrongFrom, wrongUntil uint32,
+	ctx context.Context, pairs []price.Pair, inputs price.Inputs, state State, wrongFrom, wrongUntil uint32,
 ) (Pause, error) {
 	p, until := Pause{Senders: []signing.Address{state.Owner}, Warnings: []string{}}, time.Unix(int64(wrongUntil), 0)
 	after := maps.Clone(state.Pairs) // the call's result
@@ -82,14 +82,9 @@ func (n Network) Resume(
 		}
 		p.Warnings = append(p.Warnings, fmt.Sprintf("%s gets the next pushed price, so %s", pair, next))
 	}
-	for pair, average := range averages {
-		end := after[average.Of].Cutoff.Add(average.Window)
-		isTainted := after[average.Of].Cutoff.Unix() > 0 && end.Sub(after[pair].Cutoff) >= max(n.Round, time.Second)
-		if after[average.Of].Paused {
-			return p, fmt.Errorf("%s averages %s, so resume that pair first", pair, average.Of)
-		} else if isTainted && state.Pairs[average.Of].Feed != (signing.Address{}) {
-			return p, fmt.Errorf("%s averages wrong prices of %s until %s; after that, resume it with --wrong-until %[3]s",
-				pair, average.Of, global.RFC3339(end))
+	for _, pair := range pairs {
+		if err := n.checkBases(pair, inputs[pair], state, after); err != nil {
+			return p, err
 		}
 	}
 	if from := time.Unix(int64(wrongFrom), 0); wrongUntil > 0 {
@@ -106,4 +101,19 @@ func (n Network) Resume(
 		err = errors.New("--wrong-until is after the chain's latest block; pass the start of the last wrong round")
 	}
 	return p, err
+}
+
+// checkBases returns an error if a derived pair would show a price that came from a wrong one.
+func (n Network) checkBases(pair price.Pair, input price.Input, before State, after map[price.Pair]contracts.Stored) error {
+	for base, window := range input.Bases() {
+		end := after[base].Cutoff.Add(window)
+		isTainted := after[base].Cutoff.Unix() > 0 && end.Sub(after[pair].Cutoff) >= max(n.Round, time.Second)
+		if after[base].Paused {
+			return fmt.Errorf("%s is derived from %s, so resume that pair first", pair, base)
+		} else if isTainted && before.Pairs[base].Feed != (signing.Address{}) {
+			return fmt.Errorf("%s is derived from wrong prices of %s until %s; resume it separately after that, with --wrong-until %[3]s",
+				pair, base, global.RFC3339(end))
+		}
+	}
+	return nil
 }

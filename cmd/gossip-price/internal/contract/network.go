@@ -110,7 +110,7 @@ func (n *networkFlags) readSource(source string, now time.Time) (org.Network, er
 // readConfig returns the settings that say which pairs the network signs, and how. They come from the environment if
 // dir is empty. It also supplies what a directory may leave to each node.
 func readConfig(dir string) (cfg config.Config, err error) {
-	fromEnv, settings := append(config.Tagged("pricing"), "GP_FEEDS"), map[string]string{}
+	fromEnv, settings := config.Tagged("pricing"), map[string]string{}
 	if dir == "" {
 		fromEnv = append(fromEnv, config.Tagged("public")...)
 	} else if settings, err = cli.ReadPricing(dir); err != nil {
@@ -119,6 +119,7 @@ func readConfig(dir string) (cfg config.Config, err error) {
 	for _, name := range fromEnv {
 		settings[name] = cmp.Or(settings[name], os.Getenv(name))
 	}
+	settings["GP_FEEDS"] = cmp.Or(os.Getenv("GP_FEEDS"), settings["GP_FEEDS"]) // the directory's may be a container's path
 	if cfg, err = config.Parse(settings); err != nil {
 		return cfg, fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}

@@ -3,7 +3,9 @@ package contract
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/global"
@@ -13,31 +15,60 @@ import (
 	"github.com/gossip-price/gossip-price/node/relay/admin"
 )
 
-// readInputs returns what each pair is derived from, according to the feeds file or else a node. Without either, it
-// returns what the settings show, and a doubt, because the nodes may have a feeds file.
-func readInputs(ctx context.Context, dir, url string, cfg config.Config) (inputs price.Inputs, doubt, err error) {
+// inputsTimeout is short, because the node is asked even if the feeds file would do, and a pause is urgent.
+const inputsTimeout = 2 * time.Second
+
+// readInputs returns what each pair is derived from, according to the settings, the feeds file and a node together,
+// because any of them may be outdated. doubt is set if neither the file nor the node covers some pair.
+func readInputs(
+	ctx context.Context, dir, url string, cfg config.Config, state *admin.State, named []price.Pair,
+) (inputs price.Inputs, doubt error) {
 	cli.FindFeeds(dir, &cfg)
-	if err := cfg.ReadFeedsWithoutSecrets(); err != nil {
-		return nil, nil, fmt.Errorf("%w: %w", global.ErrUsage, err)
+	fileErr := cfg.ReadFeedsWithoutSecrets()
+	if fileErr != nil {
+		cfg.Feeds = nil
 	}
-	if cfg.Feeds != nil {
-		return cfg.Inputs(), nil, nil
+	inputs, required := price.Inputs{}, named
+	if knowsPairs(dir) {
+		inputs, required = cfg.Inputs(), cfg.Pairs
 	}
+	fromNode, nodeErr := nodeInputs(ctx, url, cmp.Or(state.Network, cfg.Network), required)
+	inputs.Merge(fromNode)
+	switch {
+	case nodeErr == nil, knowsPairs(dir) && (cfg.Feeds != nil || len(cfg.Pairs) == 1):
+		return inputs, nil
+	case !knowsPairs(dir) && state.HasOneFeed(ctx):
+		return inputs, nil
+	}
+	return inputs, global.Usagef("can't tell which pairs are derived from others: %w\n"+
+		"Pass the network's directory, and either the --url of an up-to-date gossip node or the nodes' feeds file in GP_FEEDS.\n"+
+		"If they have none, a file with just 'pairs: {}' says so", errors.Join(nodeErr, fileErr))
+}
+
+// knowsPairs reports whether the settings list the network's pairs, and don't just have the default.
+func knowsPairs(dir string) bool { return dir != "" || cli.IsSet("GP_PAIRS") }
+
+// nodeInputs returns a node's inputs, and also an error if they lack one of the pairs.
+func nodeInputs(ctx context.Context, url, network string, pairs []price.Pair) (price.Inputs, error) {
 	var response api.Inputs
-	if err = askNode(ctx, url, "/v1/inputs", &response); err == nil && response.Network != cfg.Network {
-		err = fmt.Errorf("the node belongs to network %.80q, not %q", response.Network, cfg.Network)
+	if err := askNode(ctx, inputsTimeout, url, "/v1/inputs", &response); err != nil {
+		return nil, fmt.Errorf("ask the node: %w", err)
 	}
-	if err != nil {
-		return cfg.Inputs(), global.Usagef("can't tell which pairs are derived from others: %w\n"+
-			"Pass the network's directory and a node's --url, or set GP_FEEDS to the nodes' feeds file", err), nil
+	if response.Network != network {
+		return nil, fmt.Errorf("the node belongs to network %.80q, not %.80q", response.Network, network)
 	}
-	return response.Pairs, nil, nil
+	for _, pair := range pairs {
+		if _, found := response.Pairs[pair]; !found {
+			return response.Pairs, fmt.Errorf("the node doesn't sign %s", pair)
+		}
+	}
+	return response.Pairs, nil
 }
 
 // nodePrices returns a node's latest prices. If the node doesn't respond, there are none, and the caller says so.
 func nodePrices(ctx context.Context, url string) map[price.Pair]price.Price {
 	var response api.Pairs
-	_ = askNode(ctx, url, "/v1/pairs", &response)
+	_ = askNode(ctx, admin.UrgentTimeout, url, "/v1/pairs", &response)
 	prices := map[price.Pair]price.Price{}
 	for _, p := range response.Pairs {
 		prices[p.Pair] = *cmp.Or(p.Price, new(price.Price))
@@ -45,8 +76,8 @@ func nodePrices(ctx context.Context, url string) map[price.Pair]price.Price {
 	return prices
 }
 
-func askNode(ctx context.Context, url, path string, response any) error {
-	ctx, cancel := context.WithTimeout(ctx, admin.UrgentTimeout)
+func askNode(ctx context.Context, timeout time.Duration, url, path string, response any) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	node, err := cli.Client(url)
 	if err != nil {

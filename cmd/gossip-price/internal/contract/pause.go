@@ -21,8 +21,8 @@ const pairsHelp = `
 
 Each pair must be in GP_PAIRS, or have a feed or a pause in the contract. The
 settings come from DIR, a directory created by 'org new', or else from the
-environment. To tell which pairs are derived from others, the command needs the
-feeds file, or the node at --url. See docs/guides/contracts.md.` + legacyHelp
+environment. With several pairs, the command also needs the nodes' feeds file or
+a node at --url, to tell which are derived. See docs/guides/contracts.md.` + legacyHelp
 
 // pairFlags holds the flags that contract pause and contract resume share.
 type pairFlags struct {
@@ -55,7 +55,7 @@ func (p *pairFlags) read(dir string) (network admin.Network, cfg config.Config, 
 		network.Name, network.Round = cfg.Network, cfg.FetchPriceInterval
 	}
 	switch {
-	case p.isAll() && dir == "" && !cli.IsSet("GP_PAIRS"):
+	case p.isAll() && !knowsPairs(dir):
 		return network, cfg, nil, global.Usagef("--pair all needs the network's directory or GP_PAIRS")
 	case p.isAll():
 		return network, cfg, cfg.Pairs, nil
@@ -75,10 +75,10 @@ func pauseCommand(env *cli.Env) *cobra.Command {
 		Use:   "pause [DIR] --pair PAIRS",
 		Short: "Print the call that pauses pairs",
 		Long: `Print the call that immediately hides the prices of some pairs from consumers,
-until the owner resumes them. It includes every pair that averages one of them
-or is converted from it. The guardian or the owner can send it, and relays keep
-pushing. If the contract can't be read within 5 seconds, the command still
-prints the call.` + pairsHelp,
+until the owner resumes them. It includes every pair that averages one of them,
+or is converted from it and has fewer than two direct sources. The guardian or
+the owner can send it, and relays keep pushing. If the contract can't be read
+within 5 seconds, the command still prints the call.` + pairsHelp,
 		Example: `  data=$(gossip-price contract pause acme --pair ETH-USD) &&
     cast send CONTRACT $data --ledger
   gossip-price contract pause acme --pair all`,
@@ -86,7 +86,7 @@ prints the call.` + pairsHelp,
 	flags.register(c)
 	only := c.Flags().Bool("only", false, "pause just the named pairs, and not those that are derived from them")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		p, err := preparePause(c.Context(), &flags, strings.Join(args, ""), *only || flags.isAll())
+		p, err := preparePause(c.Context(), &flags, strings.Join(args, ""), *only)
 		if err != nil {
 			return err
 		}
@@ -101,31 +101,40 @@ func preparePause(ctx context.Context, flags *pairFlags, dir string, only bool) 
 	if err != nil {
 		return admin.Pause{}, err
 	}
-	const orOnly = "%w\nTo pause just the pairs that you list, pass --only"
-	var inputs price.Inputs
-	var doubt error
-	if !only {
-		if inputs, doubt, err = readInputs(ctx, dir, *flags.url, cfg); err != nil {
-			return admin.Pause{}, fmt.Errorf(orOnly, err)
-		}
-	}
-	pairs, checked := inputs.WithDerived(named)
-	state, readErr, err := readUrgently(ctx, flags.set, admin.Query{Pairs: pairs})
+	state, readErr, err := readUrgently(ctx, flags.set, admin.Query{Pairs: named})
 	if err != nil {
 		return admin.Pause{}, err
 	}
+	var inputs price.Inputs
+	var doubt error
+	if !only {
+		inputs, doubt = readInputs(ctx, dir, *flags.url, cfg, &state, named)
+	}
 	for _, pair := range named {
-		if err := admin.CheckSigned(pair, cfg.Pairs); err != nil && !state.Knows(pair) {
-			return admin.Pause{}, fmt.Errorf("%w: --pair: %w", global.ErrUsage, err)
+		if _, isSigned := inputs[pair]; !isSigned && !state.Knows(pair) {
+			if err := admin.CheckSigned(pair, cfg.Pairs); err != nil {
+				return admin.Pause{}, global.Usagef("--pair: %w; check the spelling, and pass the network's newest directory", err)
+			}
 		}
 	}
-	if doubt != nil && state.HasOtherPairs(ctx, pairs, cfg.Pairs) {
-		return admin.Pause{}, fmt.Errorf(orOnly, doubt)
+	pairs, checked := inputs.WithDerived(named)
+	if flags.isAll() && !only {
+		pairs, checked = inputs.Pairs(), nil
+	} else if doubt != nil {
+		return admin.Pause{}, fmt.Errorf("%w.\nTo pause just the pairs that you list, pass --only", doubt)
+	}
+	if readErr == nil && len(pairs) > len(named) {
+		if state, readErr, err = readUrgently(ctx, flags.set, admin.Query{Pairs: pairs}); err != nil {
+			return admin.Pause{}, err
+		}
 	}
 	p, err := network.Pause(ctx, pairs, state, readErr)
 	if len(checked) > 0 {
 		p.Warnings = append(p.Warnings, "the call doesn't pause "+health.Named(checked, ", ")+
-			", because direct sources overrule the converted ones; if a price is wrong anyway, add it to --pair")
+			", where direct sources overrule a wrong conversion unless they are down; check those prices, and add any wrong one to --pair")
+	}
+	if only {
+		p.Warnings = append(p.Warnings, "with --only, any pair that averages these or is converted from them needs its own pause")
 	}
 	return p, err
 }

@@ -79,12 +79,13 @@ func prepareResume(ctx context.Context, flags *resumeFlags, dir string) (admin.P
 	if err := cmp.Or(readErr, err); err != nil {
 		return admin.Pause{}, err
 	}
-	inputs, doubt, err := readInputs(ctx, dir, *flags.url, cfg)
+	state, err := readTarget(ctx, flags.set, admin.Query{Pairs: pairs})
 	if err != nil {
 		return admin.Pause{}, err
 	}
-	known := slices.Compact(slices.Sorted(slices.Values(slices.Concat(pairs, cfg.Pairs))))
-	state, err := readTarget(ctx, flags.set, admin.Query{Pairs: known})
+	inputs, doubt := readInputs(ctx, dir, *flags.url, cfg, &state, pairs)
+	known := slices.Compact(slices.Sorted(slices.Values(slices.Concat(pairs, inputs.Pairs()))))
+	state, err = readTarget(ctx, flags.set, admin.Query{Pairs: known})
 	if err := cmp.Or(err, state.PairsErr); err != nil {
 		return admin.Pause{}, err
 	}
@@ -93,12 +94,9 @@ func prepareResume(ctx context.Context, flags *resumeFlags, dir string) (admin.P
 		pairs = slices.Clone(paused)
 	}
 	network.Latest = nodePrices(ctx, *flags.url)
-	p, err := network.Resume(ctx, pairs, inputs.Averages(pairs), state, from, until)
-	if err == nil && doubt != nil && state.HasOtherPairs(ctx, pairs[:1], known) { // an average needs a second pair
-		return admin.Pause{}, doubt
-	}
+	p, err := network.Resume(ctx, pairs, inputs, state, from, until)
 	if others := slices.DeleteFunc(paused, func(pair price.Pair) bool { return slices.Contains(pairs, pair) }); len(others) > 0 {
 		p.Warnings = append(p.Warnings, "the call doesn't resume "+health.Named(others, ", "))
 	}
-	return p, err
+	return p, cmp.Or(err, doubt)
 }
