@@ -53,9 +53,11 @@ func (o *operator) addFeedFromMultisig(multisig *safe, review string) {
 func (o *operator) resumeFromMultisig(multisig *safe) {
 	const read = "cast call $(cast call $CONTRACT 'feedOf(string)(address)' BTC-USD) 'latestRoundData()'"
 	o.await(read)
-	o.approve(multisig, o.run("gossip-price contract pause accepted --pair BTC-USD 2>/dev/null"))
+	o.expect(o.mustFail("gossip-price contract pause accepted --pair BTC-USD"), "the node doesn't sign SHIB-USD")
+	o.run("echo 'pairs: {}' >none.yaml") // as that error advises
+	o.approve(multisig, o.run("GP_FEEDS=none.yaml gossip-price contract pause accepted --pair BTC-USD 2>/dev/null"))
 	o.expect(o.mustFail(read), "execution reverted")
-	o.approve(multisig, o.run("gossip-price contract resume accepted --pair BTC-USD --nothing-wrong 2>/dev/null"))
+	o.approve(multisig, o.run("GP_FEEDS=none.yaml gossip-price contract resume accepted --pair BTC-USD --nothing-wrong 2>/dev/null"))
 	o.await(read)
 }
 
