@@ -20,8 +20,8 @@ func (i Input) followsLegs() bool { return len(i.Legs) > 0 && !i.IsChecked }
 // Bases returns the pairs that make this one wrong if they are, each with how long it then stays wrong.
 func (i Input) Bases() map[Pair]time.Duration {
 	bases := map[Pair]time.Duration{}
-	for _, leg := range i.Legs {
-		if !i.IsChecked {
+	if i.followsLegs() {
+		for _, leg := range i.Legs {
 			bases[leg] = 0
 		}
 	}

@@ -34,10 +34,11 @@ func readInputs(
 	}
 	fromNode, nodeErr := nodeInputs(ctx, url, cmp.Or(state.Network, cfg.Network), required)
 	inputs.Merge(fromNode)
-	switch {
-	case nodeErr == nil, knowsPairs(dir) && (cfg.Feeds != nil || len(cfg.Pairs) == 1):
+	if nodeErr == nil || knowsPairs(dir) && cfg.Feeds != nil {
 		return inputs, nil
-	case !knowsPairs(dir) && state.HasOneFeed(ctx):
+	}
+	// A network's only pair has nothing to be derived from. Without settings, the contract must show that it is one.
+	if len(required) == 1 && (knowsPairs(dir) || state.IsOnlyFeed(ctx, required[0])) {
 		return inputs, nil
 	}
 	return inputs, global.Usagef("can't tell which pairs are derived from others: %w\n"+
@@ -48,7 +49,7 @@ func readInputs(
 // knowsPairs reports whether the settings list the network's pairs, and don't just have the default.
 func knowsPairs(dir string) bool { return dir != "" || cli.IsSet("GP_PAIRS") }
 
-// nodeInputs returns a node's inputs, and also an error if they lack one of the pairs.
+// nodeInputs asks a node for its inputs. If the node doesn't sign all the pairs, it returns the inputs with an error.
 func nodeInputs(ctx context.Context, url, network string, pairs []price.Pair) (price.Inputs, error) {
 	var response api.Inputs
 	if err := askNode(ctx, inputsTimeout, url, "/v1/inputs", &response); err != nil {
