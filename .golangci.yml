@@ -274,20 +274,12 @@ linters:
             github.com/gossip-price/gossip-price/node/relay,
           ]
         org:
-          files: ["${base-path}/node/org/**", "!${base-path}/node/org/compose/**", "!$test"]
+          files: ["${base-path}/node/org/**", "!$test"]
           list-mode: lax
           deny: *others
           allow: [
             *global, *price, *input, *engine, *roster, *signing, *wire, *config, *helpers, *key,
-            &org github.com/gossip-price/gossip-price/node/org,
-          ]
-        compose:
-          files: ["${base-path}/node/org/compose/**", "!$test"]
-          list-mode: lax
-          deny: *others
-          allow: [
-            *global, *price, *input, *engine, *roster, *signing, *wire, *migrations, *store, *config, *helpers,
-            *key,
+            github.com/gossip-price/gossip-price/node/org,
           ]
         tools:
           files: ["${base-path}/node/{doctor,devnet,backtest,watch}/**", "${base-path}/deploy/contracts/demo/**", "!$test"]

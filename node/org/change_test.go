@@ -190,7 +190,7 @@ func TestChangeRejectsInvalidOptions(t *testing.T) {
 		"such as node1b":           request("node1", "node1", 0),
 		"notes.env exists":         request("notes", "", 0),
 		"copy.env exists":          request("copy", "", 0),
-		"added twice":              request("a a", "", 0),
+		"listed twice":             request("a a", "", 0),
 		"invalid member name":      request("../a", "", 0),
 		"reserved":                 request("db", "", 0),
 		"want an address":          request("a=0x12", "", 0),
@@ -245,7 +245,7 @@ func TestFailedWriteIsUndone(t *testing.T) {
 		skip.Unavailablef(t, "%v", err)
 	}
 	_, err = org.Change(o, morning())
-	wantText(t, fmt.Sprint(err), "write .roster/roster.txt")
+	wantText(t, fmt.Sprint(err), ".roster/roster.txt: mkdir")
 	err = os.Remove(link)
 	if err != nil || !maps.Equal(before, read(t, o.Dir)) {
 		t.Errorf("the directory was not restored after the failed write (removing the symlink: %v)", err)
@@ -304,31 +304,21 @@ func TestCancelRestoresRosterAndAllowsRedo(t *testing.T) {
 	}
 }
 
-// After its first change, a directory created by the first release starts its nodes the same way as a new one.
-func TestChangeUpgradesFirstReleaseDirectory(t *testing.T) {
+func TestOnlyFirstChangeRestartsOtherMachines(t *testing.T) {
 	t.Parallel()
-	released := releasedOrg(t)
-	fresh := newOrg(t, 4).Dir
-	first := change(t, released, request("node5", "node1", 4))
-	second := change(t, released, request("", "", 3))
-	ofFresh := change(t, fresh, request("node5", "node1", 4))
-	if !first.RestartLocal || !first.RestartMachines || second.RestartLocal || second.RestartMachines {
+	dir := releasedOrg(t)
+	first, second := change(t, dir, request("node5", "node1", 4)), change(t, dir, request("", "", 3))
+	if !first.RestartMachines || second.RestartMachines {
 		t.Errorf("first change: %+v\nsecond change: %+v\nwant only the first to require restarts", first, second)
 	}
-	if ofFresh.RestartLocal {
-		t.Error("RestartLocal = true for a new directory, want false")
-	}
-	// A roster change leaves resource limits, privileges and health checks alone, because changing them would
-	// restart the containers.
-	const limits = `(?m)^ +mem_limit:.*\n|^.*max_connections.*\n|^    (?:user|read_only|cap_drop|security_opt|tmpfs):.*\n` +
-		`|bootstrap: \{condition: \w+|^  #.*\n  healthcheck:.*\n` +
-		`|^    environment:\n(?:      (?:PG|PSQL_).*\n)+|^    depends_on:\n      db-volume:.*\n\n  db-volume:.*\n(?:    .*\n)+`
-	incidental := regexp.MustCompile(limits + `|^#.*\n|#.*|image:.*|/p2p/\w+|:\?[^}]*`)
-	for _, name := range []string{"docker-compose.yaml", "local.sh"} {
-		got := incidental.ReplaceAllString(read(t, released)[name], "")
-		if got != incidental.ReplaceAllString(read(t, fresh)[name], "") {
-			t.Errorf("%s:\n%s\nwant:\n%s", name, got, incidental.ReplaceAllString(read(t, fresh)[name], ""))
-		}
+}
+
+func TestAddedNodeGetsTheServiceThatNewGenerates(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 4).Dir
+	change(t, dir, request("node5", "", 0))
+	if got, want := read(t, dir)["docker-compose.yaml"], read(t, newOrg(t, 5).Dir)["docker-compose.yaml"]; got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 }
 
@@ -336,7 +326,7 @@ func TestChangeUpgradesFirstReleaseDirectory(t *testing.T) {
 func TestChangeIgnoresComments(t *testing.T) {
 	t.Parallel()
 	comments := regexp.MustCompile(`(?m)^#.*\n| #.*`)
-	for _, release := range []string{"64e38eb", "2ebcaa2", ""} {
+	for _, release := range []string{"2ebcaa2", "4d813ca", ""} {
 		var results [2]map[string]string
 		source := "../../test/released/testdata/" + release + "/org"
 		if release == "" {
@@ -372,10 +362,8 @@ func TestChangeLeavesCustomizedComposeFileAlone(t *testing.T) {
 	for old, edited := range map[string]string{
 		"\n  ":           "\n    ",
 		"&node":          "&ours",
-		"  db:":          "  node5:",
-		`node2:/data"]`:  `node2:/data", "a:/b"]`,
-		"node2.env]\n":   "node2.env]\n    environment: {GP_LOGLEVEL: debug}\n",
-		"\nvolumes:\n  ": "\nvolumes: &ours\n  ",
+		"  node4:\n":     "  node5:\n",
+		"\nvolumes:\n  ": "\nx-volumes:\n  ",
 	} {
 		dir := releasedOrg(t)
 		replace(t, dir, "docker-compose.yaml", old, edited)
@@ -387,17 +375,35 @@ func TestChangeLeavesCustomizedComposeFileAlone(t *testing.T) {
 	}
 }
 
-// The change removes the signer list from network.env, so nodes started by a customized local.sh would fail to
-// start again.
-func TestChangeWarnsAboutCustomizedScript(t *testing.T) {
+func TestChangeKeepsEditsToComposeFile(t *testing.T) {
 	t.Parallel()
-	dir := releasedOrg(t)
-	replace(t, dir, "local.sh", "\nGP_DATADIR=", "\nexport GP_DATADIR=")
-	outcome := change(t, dir, request("node5", "", 0))
-	wantText(t, fmt.Sprint(outcome.Warnings), "GP_ROSTERFILE=$PWD/roster.txt")
-	if !change(t, dir, request("node6", "", 0)).RestartLocal {
-		t.Error("RestartLocal = false with a customized local.sh, want true")
+	for old, edited := range map[string]string{
+		"node2.env]\n":   "node2.env]\n    environment: {GP_LOGLEVEL: debug}\n",
+		"\nvolumes:\n  ": "\n# our volumes\nvolumes: &ours\n  ",
+		"\nservices:\n":  "\nx-note: |\n  volumes:\n    none\nservices: # ours\n",
+	} {
+		dir, larger := newOrg(t, 4).Dir, newOrg(t, 5).Dir
+		replace(t, dir, "docker-compose.yaml", old, edited)
+		replace(t, larger, "docker-compose.yaml", old, edited)
+		warnings := change(t, dir, request("node5", "", 0)).Warnings
+		if got, want := read(t, dir)["docker-compose.yaml"], read(t, larger)["docker-compose.yaml"]; got != want || len(warnings) > 0 {
+			t.Errorf("edit %q: got the warnings %q and:\n%s\nwant:\n%s", edited, warnings, got, want)
+		}
 	}
+}
+
+// The change would remove the signer list from network.env, so such nodes would miss it, and then fail to start.
+func TestChangeRejectsFilesThatIgnoreTheRoster(t *testing.T) {
+	t.Parallel()
+	dir := copyOfOrg(t, "64e38eb")
+	for _, name := range []string{"docker-compose.yaml", "local.sh"} {
+		err := expectRejected(t, dir, request("node5", "", 0), name+" doesn't set GP_ROSTERFILE")
+		wantText(t, fmt.Sprint(err), "4d813ca")
+		if err := os.Remove(filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	change(t, dir, request("node5", "", 0))
 }
 
 // A change that was killed before its last write has updated roster.txt, but not the containers' copy.
@@ -433,8 +439,13 @@ func expectRejected(t *testing.T, dir string, o org.ChangeOptions, want string) 
 
 func releasedOrg(t *testing.T) (dir string) {
 	t.Helper()
+	return copyOfOrg(t, "4d813ca")
+}
+
+func copyOfOrg(t *testing.T, release string) (dir string) {
+	t.Helper()
 	dir = t.TempDir()
-	err := os.CopyFS(dir, os.DirFS("../../test/released/testdata/64e38eb/org"))
+	err := os.CopyFS(dir, os.DirFS("../../test/released/testdata/"+release+"/org"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,55 +2,105 @@ package org
 
 import (
 	"fmt"
-	"regexp"
-	"strconv"
+	"slices"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/gossip-price/gossip-price/node/org/internal/envfile"
 )
 
-// The Compose file is edited as text to preserve the user's comments and layout.
-
 const (
-	rosterMount   = `"./.roster:/roster:ro"`
-	rosterSetting = "GP_ROSTERFILE: /roster/roster.txt"
-
 	serviceFormat = `
   %s:
     <<: *node
     env_file: [network.env, %[1]s.env]
-    volumes: ["%[1]s:/data", ` + rosterMount + "]\n"
-)
-
-// editCompose mounts the roster in every node, and adds a service for each new member whose key is in the
-// directory. If it doesn't recognize the file's layout, it returns the file unchanged.
-func editCompose(original string, newMembers []newMember) (text string, recognized bool) {
-	text, recognized = mountRoster(original)
-	for _, n := range newMembers {
-		if recognized && n.settings != "" {
-			text, recognized = addService(text, n.name)
-		}
-	}
-	if !recognized {
-		return original, false
-	}
-	return text, true
-}
-
-const (
+    volumes: ["%[1]s:/data", "./.roster:/roster:ro"]
+`
 	defaultConnections = 100 // Postgres's default for max_connections
 	ampleConnections   = 200 // as in the template
 	nodeConnections    = 5   // a pool of four, and one that the server has yet to close
 	spareConnections   = 20  // for superusers, migrate, backups and readers
 )
 
-var connectionLimit = regexp.MustCompile(`(?m)^[^#\n]*\bmax_connections=(\d+)`)
+// composeServices is what a change needs to know about the services in a Compose file. Each value is a string or a list.
+type composeServices map[string]struct {
+	Command any `yaml:"command"`
+	EnvFile any `yaml:"env_file"`
+}
 
-// connectionWarnings warns if a Compose file has more nodes than its database allows for.
-func connectionWarnings(compose string) []string {
-	allowed := defaultConnections
-	if match := connectionLimit.FindStringSubmatch(compose); match != nil {
-		allowed, _ = strconv.Atoi(match[1]) // only digits
+func parseServices(text string) (composeServices, error) {
+	var file struct{ Services composeServices }
+	err := yaml.Unmarshal([]byte(text), &file)
+	return file.Services, err
+}
+
+// loads reports whether a service loads an env file.
+func (s composeServices) loads(service, file string) bool {
+	return strings.Contains(fmt.Sprint(s[service].EnvFile), file)
+}
+
+// addServices returns a Compose file with a service and a volume for each member whose key is in the directory. If the
+// result wouldn't have those services, it leaves the file as it is, and warns.
+func addServices(original string, joining []Member) (text string, warnings []string) {
+	if original == "" {
+		return "", nil
 	}
-	nodes := strings.Count(compose, "<<: *node")
+	text = original
+	for _, m := range joining {
+		if m.File == "" {
+			continue
+		}
+		if services, _ := parseServices(text); !services.loads(m.Name, m.File) { // a canceled change leaves its service
+			text = appendToSection(text, "services", fmt.Sprintf(serviceFormat, m.Name))
+			text = appendToSection(text, "volumes", "  "+m.Name+":\n")
+		}
+		if services, err := parseServices(text); err != nil || !services.loads(m.Name, m.File) {
+			return original, []string{fmt.Sprintf("%s has been customized and was not updated. "+
+				"To run a new node from this directory, give it a service and a volume like those of the others", composeFile)}
+		}
+	}
+	services, _ := parseServices(text)
+	return text, services.connectionWarnings()
+}
+
+// appendToSection inserts lines at the end of a top-level mapping, or returns "" if there is no such mapping. The parser
+// only finds the place, because encoding the file again would lose the user's layout.
+func appendToSection(text, section, addition string) string {
+	var file yaml.Node
+	if yaml.Unmarshal([]byte(text), &file) != nil || len(file.Content) == 0 {
+		return ""
+	}
+	lines := slices.Collect(strings.Lines(strings.TrimSuffix(text, "\n") + "\n"))
+	end := len(lines)
+	keysAndValues := file.Content[0].Content
+	for i := len(keysAndValues) - 2; i >= 0; i -= 2 {
+		key := keysAndValues[i]
+		if key.Value != section {
+			end = min(end, key.Line-1)
+			continue
+		}
+		for end > key.Line && isBlankOrComment(lines[end-1]) { // those belong to what follows
+			end--
+		}
+		return strings.Join(slices.Insert(lines, end, addition), "")
+	}
+	return ""
+}
+
+func isBlankOrComment(line string) bool { return len(envfile.WithoutComments([]string{line})) == 0 }
+
+// connectionWarnings warns if there are more nodes than the database allows for.
+func (s composeServices) connectionWarnings() []string {
+	allowed, nodes := defaultConnections, 0
+	for name, service := range s {
+		if _, limit, found := strings.Cut(fmt.Sprint(service.Command), "max_connections="); found {
+			_, _ = fmt.Sscanf(limit, "%d", &allowed) // a variable leaves the default
+		}
+		if name != "bootstrap" && s.loads(name, networkFile) {
+			nodes++
+		}
+	}
 	needed := nodes*nodeConnections + spareConnections
 	if needed <= allowed {
 		return nil
@@ -59,50 +109,3 @@ func connectionWarnings(compose string) []string {
 		`'command: ["-c", "max_connections=%d"]' or a higher limit, and run 'docker compose up -d db'`,
 		nodes, composeFile, max(needed, ampleConnections))}
 }
-
-// mountRoster adds the roster volume and GP_ROSTERFILE to a Compose file written by release 64e38eb.
-func mountRoster(text string) (edited string, recognized bool) {
-	if mountsRoster(text) {
-		return text, true
-	}
-	const (
-		nodes     = `  environment: {GP_APIADDR: "0.0.0.0:9000"`
-		bootstrap = "    env_file: [network.env, bootstrap.env]\n"
-	)
-	// A service's own environment block would override the shared one.
-	hasOneEnvironment := strings.Count(text, "environment:") == 1
-	text = strings.Replace(text, nodes, nodes+", "+rosterSetting, 1)
-	text = strings.Replace(text, bootstrap, bootstrap+"    environment: {"+rosterSetting+"}\n", 1)
-	text = strings.ReplaceAll(text, `:/data"]`, `:/data", `+rosterMount+"]")
-	allMount := strings.Count(text, rosterMount) == strings.Count(text, networkFile)
-	return text, hasOneEnvironment && allMount && strings.Count(text, rosterSetting) == 2
-}
-
-func mountsRoster(compose string) bool { return strings.Contains(compose, "./.roster") }
-
-func addService(text, name string) (edited string, recognized bool) {
-	if strings.Contains(text, "\n  "+name+":") { // left over from a canceled change
-		return text, strings.Contains(text, envFile(name))
-	}
-	text, hasServices := appendToSection(text, "services", fmt.Sprintf(serviceFormat, name))
-	text, hasVolumes := appendToSection(text, "volumes", "  "+name+":\n")
-	return text, hasServices && hasVolumes && strings.Contains(text, ": &node\n")
-}
-
-// appendToSection appends lines to a top-level mapping whose keys are indented by two spaces.
-func appendToSection(text, section, lines string) (edited string, found bool) {
-	const (
-		comments  = `(?: *(?:#.*)?\n)*`
-		firstKey  = comments + `  \w.*\n`
-		laterLine = comments + ` +\S.*\n`
-	)
-	text = withLineBreak(text)
-	mapping := regexp.MustCompile(`(?m)^` + section + `:` + firstKey + `(?:` + laterLine + `)*`)
-	span := mapping.FindStringIndex(text)
-	if span == nil {
-		return text, false
-	}
-	return text[:span[1]] + lines + text[span[1]:], true
-}
-
-func withLineBreak(text string) string { return strings.TrimSuffix(text, "\n") + "\n" }

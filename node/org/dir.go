@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
@@ -37,12 +36,9 @@ func envFile(node string) string { return node + ".env" }
 
 // orgDir is an immutable snapshot of an organization's directory.
 type orgDir struct {
-	files     map[string]string // contents by file name
-	network   string
-	interval  time.Duration
-	heartbeat time.Duration // 0 if the nodes sign a price every round
-	quorum    int           // GP_MINIMUMSIGNERCOUNT; 0 if it is unset
-	roster    RosterText
+	files  map[string]string // contents by file name
+	config config.Config     // the settings in network.env
+	roster RosterText
 }
 
 // readFullDir reads all the files that a change needs.
@@ -51,7 +47,22 @@ func readFullDir(dir string, now time.Time) (*orgDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	return readDir(dir, now, append(envFiles, composeFile, localScript, mountedRoster)...)
+	d, err := readDir(dir, now, append(envFiles, composeFile, localScript, mountedRoster)...)
+	if err != nil {
+		return nil, err
+	}
+	return d, d.checkFollowsRoster()
+}
+
+// checkFollowsRoster fails if the directory starts nodes with the GP_SIGNERS list, because they would miss a change.
+func (d *orgDir) checkFollowsRoster() error {
+	for _, name := range []string{composeFile, localScript} {
+		if text := d.files[name]; text != "" && d.hasList() && !strings.Contains(text, "GP_ROSTERFILE") {
+			return fmt.Errorf("%s doesn't set GP_ROSTERFILE, so its nodes would miss the change. Make this one change "+
+				"with release 4d813ca, which updates the file, or move the file away if you don't use it", name)
+		}
+	}
+	return nil
 }
 
 // readDir reads roster.txt and network.env, which are required, and the optional files in others.
@@ -64,11 +75,8 @@ func readDir(dir string, now time.Time, others ...string) (*orgDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &orgDir{files: files, network: cfg.Network, interval: cfg.FetchPriceInterval, quorum: cfg.StatedQuorum()}
-	if cfg.DeviationThreshold > 0 {
-		d.heartbeat = cfg.Heartbeat
-	}
-	if d.roster, err = ParseRoster(files[rosterFile], d.quorum); err != nil {
+	d := &orgDir{files: files, config: cfg}
+	if d.roster, err = ParseRoster(files[rosterFile], cfg.StatedQuorum()); err != nil {
 		return nil, err
 	}
 	return d, errors.Join(d.checkList(now), d.checkMountedRoster(dir))
@@ -95,6 +103,12 @@ func readFiles(dir string, others []string) (map[string]string, error) {
 
 func notOrgDirError(dir string, cause error) error {
 	return fmt.Errorf("%s is not a directory created by 'org new': %w", dir, cause)
+}
+
+// hasList reports whether network.env lists the members' addresses, instead of naming a roster file.
+func (d *orgDir) hasList() bool {
+	list := envfile.Parse(d.files[networkFile])["GP_SIGNERS"]
+	return list != "" && roster.IsList(list)
 }
 
 // checkList rejects a GP_SIGNERS list in network.env that differs from the roster. A change replaces the list
@@ -136,9 +150,6 @@ func (d *orgDir) checkMountedRoster(dir string) error {
 	return nil
 }
 
-// setting returns a variable from an env file, or "" if the file or variable is missing.
-func (d *orgDir) setting(file, name string) string { return envfile.Parse(d.files[file])[name] }
-
 // parseSettings parses network.env as a node does. It skips what only a node's machine can resolve: secret files,
 // references to other variables, and the names of a feeds file's sources.
 func parseSettings(text string) (config.Config, error) {
@@ -153,31 +164,6 @@ func parseSettings(text string) (config.Config, error) {
 		return cfg, fmt.Errorf("%s: %w", networkFile, err)
 	}
 	return cfg, nil
-}
-
-// pick returns the named variables of an env file. A missing one is empty.
-func pick(text string, names []string) map[string]string {
-	all := envfile.Parse(text)
-	picked := map[string]string{}
-	for _, name := range names {
-		picked[name] = all[name]
-	}
-	return picked
-}
-
-// addressOf returns the address of the key in a node's env file.
-func (d *orgDir) addressOf(node string) (address signing.Address, found bool) {
-	key, err := signing.ParseKey(d.setting(envFile(node), "GP_PRIVATEKEY"))
-	if err != nil {
-		return signing.Address{}, false
-	}
-	return key.Address(), true
-}
-
-// firstRoundFrom returns the start of the first round at or after date.
-func (d *orgDir) firstRoundFrom(date time.Time) time.Time {
-	policy := consensus.Policy{Interval: d.interval}
-	return policy.FirstRoundFrom(date).Start().UTC()
 }
 
 // Network is the part of an organization's configuration that a contract needs.
@@ -195,14 +181,19 @@ func ReadNetwork(dir string, now time.Time) (Network, error) {
 	if err != nil {
 		return Network{}, fmt.Errorf("read organization: %w", err)
 	}
-	if err := d.roster.CheckOverride(d.quorum); err != nil {
+	quorum := d.config.StatedQuorum()
+	if err := d.roster.CheckOverride(quorum); err != nil {
 		return Network{}, fmt.Errorf("read organization: %s: GP_MINIMUMSIGNERCOUNT=%d: %w: remove the setting, or run "+
-			"'gossip-price org change --quorum %[2]d'", networkFile, d.quorum, err)
+			"'gossip-price org change --quorum %[2]d'", networkFile, quorum, err)
 	}
 	if err := d.roster.CheckGenerated(); err != nil {
 		return Network{}, fmt.Errorf("read organization: %w", err)
 	}
-	return Network{Name: d.network, Roster: d.roster.Roster, Round: d.interval, Heartbeat: d.heartbeat}, nil
+	n := Network{Name: d.config.Network, Roster: d.roster.Roster, Round: d.config.FetchPriceInterval}
+	if d.config.DeviationThreshold > 0 {
+		n.Heartbeat = d.config.Heartbeat
+	}
+	return n, nil
 }
 
 // ReadSettings returns what relays, mirrors and verifiers need from either kind of directory that 'org new'
@@ -216,7 +207,10 @@ func ReadSettings(dir string, others ...string) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read organization: %w", err)
 	}
-	settings := pick(files[networkFile], slices.Concat(config.Tagged("public"), others, []string{"GP_MINIMUMSIGNERCOUNT"}))
+	all, settings := envfile.Parse(files[networkFile]), map[string]string{}
+	for _, name := range slices.Concat(config.Tagged("public"), others, []string{"GP_MINIMUMSIGNERCOUNT"}) {
+		settings[name] = all[name]
+	}
 	settings["GP_SIGNERS"] = filepath.Join(dir, rosterFile)
 	return settings, nil
 }

@@ -7,71 +7,93 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/org/internal/envfile"
+	"github.com/gossip-price/gossip-price/node/org/internal/textfile"
 )
 
-// newMember is a member added by a change.
-type newMember struct {
-	name     string
-	address  signing.Address
-	settings string // contents of its env file (secret); empty if it manages its own key
-	keyIsNew bool   // the env file has not been written yet
-}
-
-// prepareNewMembers parses ChangeOptions.Add and generates any missing keys.
-func (d *orgDir) prepareNewMembers(requests []string, date time.Time) ([]newMember, error) {
-	var newMembers []newMember
+// prepareNewMembers parses ChangeOptions.Add. It returns the members, and an env file for each key that it has generated.
+// A member's File is empty if it manages its own key.
+func (d *orgDir) prepareNewMembers(requests []string) (joining []Member, keyFiles []textfile.File, err error) {
 	for _, request := range requests {
-		n, err := d.prepareNewMember(request)
+		m, err := d.parseNewMember(request)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		if slices.Contains(d.roster.ActiveFrom(date), n.address) {
-			return nil, global.Usagef("%s is already a member, or is scheduled to become one", n.address)
+		if m.File != "" && m.Address == (signing.Address{}) {
+			file, err := d.generateNode(&m)
+			if err != nil {
+				return nil, nil, err
+			}
+			keyFiles = append(keyFiles, file)
 		}
-		repeats := func(other newMember) bool { return other.name == n.name || other.address == n.address }
-		if slices.ContainsFunc(newMembers, repeats) {
-			return nil, global.Usagef("%s is added twice (same name or address)", n.name)
-		}
-		newMembers = append(newMembers, n)
+		joining = append(joining, m)
 	}
-	return newMembers, nil
+	return joining, keyFiles, nil
 }
 
-func (d *orgDir) prepareNewMember(request string) (newMember, error) {
+// parseNewMember returns a member without an address if it needs a key.
+func (d *orgDir) parseNewMember(request string) (Member, error) {
 	name, addressText, keepsOwnKey := strings.Cut(request, "=")
 	name = input.Trim(name)
 	if err := checkNodeName(name); err != nil {
-		return newMember{}, err
+		return Member{}, err
 	}
 	if keepsOwnKey {
 		addressText, _, _ = strings.Cut(addressText, "@") // a member line's host isn't needed here
-		address, err := signing.ParseAddress(input.Trim(addressText))
-		if err != nil {
-			return newMember{}, global.Usagef("%s: %.80q: %s", name, roster.HideKeys(addressText), roster.WantAddress)
-		}
-		return newMember{name: name, address: address}, nil
+		return ParseMember(name, input.Trim(addressText))
 	}
 	if len(d.roster.linesOf(name)) > 0 {
-		return newMember{}, global.Usagef("%s already has a member named %s; a new key needs a new name, such as %[2]sb",
+		return Member{}, global.Usagef("%s already has a member named %s; a new key needs a new name, such as %[2]sb",
 			rosterFile, name)
 	}
-	if _, exists := d.files[envFile(name)]; exists {
-		return d.reuseNode(name)
+	// An env file may be left over from a canceled change. A key that is already in the roster may have been stolen, so
+	// it can only be added again by its address.
+	settings, exists := d.files[envFile(name)]
+	address, hasKey := addressIn(settings)
+	if exists && (!hasKey || len(d.roster.linesOf(address.String())) > 0) {
+		return Member{}, global.Usagef("%s exists and will not be overwritten; choose another name", envFile(name))
 	}
-	return d.generateNode(name)
+	return Member{Name: name, Address: address, File: envFile(name)}, nil
+}
+
+// ParseMember returns the member with a name and an address that a user has given.
+func ParseMember(name, addressText string) (Member, error) {
+	if err := checkName(name); err != nil {
+		return Member{}, err
+	}
+	address, err := signing.ParseAddress(addressText)
+	if err != nil {
+		return Member{}, global.Usagef("%s: %.80q: %s", name, roster.HideKeys(addressText), roster.WantAddress)
+	}
+	return Member{Name: name, Address: address}, nil
+}
+
+// addressIn returns the address of the key in a node's env file.
+func addressIn(settings string) (address signing.Address, found bool) {
+	key, err := signing.ParseKey(envfile.Parse(settings)["GP_PRIVATEKEY"])
+	if err != nil {
+		return signing.Address{}, false
+	}
+	return key.Address(), true
+}
+
+func (d *orgDir) reuseWarnings(joining []Member) (warnings []string) {
+	for _, m := range joining {
+		if _, exists := d.files[m.File]; exists {
+			warnings = append(warnings, fmt.Sprintf("%s already exists, so %s reuses its key", m.File, m.Name))
+		}
+	}
+	return warnings
 }
 
 var validName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,29}$`)
 
-// CheckName returns an error if a member's name has the wrong form.
-func CheckName(name string) error {
+func checkName(name string) error {
 	if !validName.MatchString(name) {
 		return global.Usagef("invalid member name %.42q: use 1 to 30 characters from a-z, 0-9 and -, "+
 			"starting with a letter", roster.HideKeys(name))
@@ -86,42 +108,21 @@ func checkNodeName(name string) error {
 	if slices.Contains(strings.Fields(otherFiles+" "+yamlWords), name) {
 		return global.Usagef("the name %s is reserved; choose another name", name)
 	}
-	return CheckName(name)
+	return checkName(name)
 }
 
-// reuseNode reuses an env file left over from a canceled change. A key that is already in the roster may have
-// been stolen, so it can only be added again by its address.
-func (d *orgDir) reuseNode(name string) (newMember, error) {
-	address, found := d.addressOf(name)
-	if !found || len(d.roster.linesOf(address.String())) > 0 {
-		return newMember{}, global.Usagef("%s exists and will not be overwritten; choose another name", envFile(name))
-	}
-	return newMember{name: name, address: address, settings: d.files[envFile(name)]}, nil
-}
-
-const nodeFormat = `# SECRET. Settings for %s in network %s, address %s
-GP_PRIVATEKEY=%s
-GP_NETWORKKEY=%s
-GP_DATABASEURL=%s
-`
-
-// generateNode generates a key, and copies the network key and database URL from another node's env file.
-func (d *orgDir) generateNode(name string) (newMember, error) {
+// generateNode gives a member a key, and returns its env file. It copies the network key and database URL from another
+// node's.
+func (d *orgDir) generateNode(m *Member) (file textfile.File, err error) {
 	model, found := d.envFileToCopy()
 	if !found {
-		return newMember{}, fmt.Errorf("create %s: no member's .env file to copy the network key and "+
-			"database URL from; restore one, or generate a key with 'keygen' and use --add %[1]s=0xADDRESS", name)
-	}
-	key, err := signing.GenerateKey()
-	if err != nil {
-		return newMember{}, err
+		return file, fmt.Errorf("create %s: no member's .env file to copy the network key and "+
+			"database URL from; restore one, or generate a key with 'keygen' and use --add %[1]s=0xADDRESS", m.Name)
 	}
 	inherited := envfile.Parse(d.files[networkFile] + "\n" + d.files[model])
-	networkKey := envfile.Quote(inherited["GP_NETWORKKEY"])
-	database := envfile.Quote(d.databaseFor(name, inherited["GP_DATABASEURL"]))
-	settings := fmt.Sprintf(nodeFormat, name, d.network, key.Address(), secret(key), networkKey, database)
-	settings += inheritedFiles(inherited)
-	return newMember{name: name, address: key.Address(), settings: settings, keyIsNew: true}, nil
+	file, err = newNodeFile(m, d.config.Network, inherited["GP_NETWORKKEY"], d.databaseFor(m.Name, inherited["GP_DATABASEURL"]))
+	file.Text += inheritedFiles(inherited)
+	return file, err
 }
 
 // inheritedFiles returns env file lines for the secrets that the other node reads from files.
@@ -162,7 +163,7 @@ func (d *orgDir) databaseFor(node, modelURL string) string {
 	if d.ownRole(modelURL) == "" {
 		return modelURL
 	}
-	role := strings.ReplaceAll(d.network+"_"+node, "-", "_")
+	role := strings.ReplaceAll(d.config.Network+"_"+node, "-", "_")
 	return databaseLogin.ReplaceAllString(modelURL, "${1}"+role+":"+rand.Text()+"@")
 }
 

@@ -1,17 +1,14 @@
 package org
 
 import (
-	"fmt"
 	"path/filepath"
 	"slices"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/node/org/internal/envfile"
 )
 
-// Outcome describes what [Change] did, or would do. It contains no secrets.
+// Outcome describes what a change did, or would do. It contains no secrets.
 type Outcome struct {
 	Name       string    `json:"name"` // network name
 	Dir        string    `json:"dir"`
@@ -30,50 +27,28 @@ type Outcome struct {
 	// RestartMachines reports that GP_SIGNERS in network.env was an address list. Nodes that use that list
 	// need the new network.env and one restart.
 	RestartMachines bool `json:"restart_machines"`
-	// RestartLocal reports that nodes started by the directory's Compose file or local.sh also need one
-	// restart.
-	RestartLocal bool `json:"restart_local"`
-}
-
-// Member is a member of an organization's roster.
-type Member struct {
-	Name         string          `json:"name"`                    // empty if its roster line has no name
-	Address      signing.Address `json:"address,omitzero"`        // zero in a plan if the key has yet to be generated
-	File         string          `json:"file,omitempty"`          // its env file, if the directory has its key
-	DatabaseRole string          `json:"database_role,omitempty"` // set only if no other node shares the role
 }
 
 // drainTime is how long a removed node should keep running to store the prices from its last round.
 const drainTime = 2 * time.Minute
 
-func (c *change) outcome(o ChangeOptions) Outcome {
-	d := c.dir
-	round := d.firstRoundFrom(c.date)
-	term := c.roster.At(round)
-	before := d.roster.ActiveFrom(c.date)
-	after := c.roster.ActiveFrom(c.date)
-	var files []string
-	for _, e := range c.edits() {
-		files = append(files, e.name)
-	}
-	compose, hasCompose := d.files[composeFile]
-	script, hasScript := d.files[localScript]
+func (c *change) outcome(network string) Outcome {
+	round := c.firstRoundFrom(c.date)
+	term := c.after.At(round)
+	before, after := c.before.ActiveFrom(c.date), c.after.ActiveFrom(c.date)
 	return Outcome{
-		Name:            d.network,
-		Dir:             filepath.Clean(o.Dir),
-		Applied:         !o.PlanOnly,
-		At:              c.date,
-		FirstRound:      round,
-		CopyBy:          round.Add(-reloadTime),
-		StopAfter:       round.Add(drainTime),
-		Quorum:          term.Quorum,
-		Members:         c.describeAll(term.Members, o),
-		Added:           c.describeAll(without(after, before), o),
-		Removed:         c.describeAll(without(before, after), o),
-		Files:           files,
-		Warnings:        append(c.quorumWarnings(), c.fileWarnings()...),
-		RestartMachines: roster.IsList(d.setting(networkFile, "GP_SIGNERS")),
-		RestartLocal:    hasScript && !setsRosterFile(script) || hasCompose && !mountsRoster(compose),
+		Name:       network,
+		Dir:        filepath.Clean(c.Dir),
+		Applied:    !c.PlanOnly,
+		At:         c.date,
+		FirstRound: round,
+		CopyBy:     round.Add(-reloadTime),
+		StopAfter:  round.Add(drainTime),
+		Quorum:     term.Quorum,
+		Members:    c.describe(term.Members),
+		Added:      c.describe(without(after, before)),
+		Removed:    c.describe(without(before, after)),
+		Warnings:   QuorumWarnings(c.periods()),
 	}
 }
 
@@ -81,55 +56,14 @@ func without(all, some []signing.Address) []signing.Address {
 	return slices.DeleteFunc(slices.Clone(all), func(a signing.Address) bool { return slices.Contains(some, a) })
 }
 
-// describeAll returns the given members in roster order. The result is never nil.
-func (c *change) describeAll(addresses []signing.Address, o ChangeOptions) []Member {
+// describe returns the given members in roster order. The result is never nil.
+func (c *change) describe(addresses []signing.Address) []Member {
 	members := []Member{}
-	for _, line := range slices.Concat(c.roster.MemberLinesInOrder(), c.dir.roster.MemberLinesInOrder()) {
+	for _, line := range slices.Concat(c.after.MemberLinesInOrder(), c.before.MemberLinesInOrder()) {
 		if slices.Contains(addresses, line.Address) {
-			members = append(members, c.describe(line.Name(), line.Address, o))
+			members = append(members, Member{Name: line.Name(), Address: line.Address})
 			addresses = without(addresses, []signing.Address{line.Address})
 		}
 	}
 	return members
-}
-
-func (c *change) describe(name string, address signing.Address, o ChangeOptions) Member {
-	settings := ""
-	if inFile, found := c.dir.addressOf(name); found && inFile == address {
-		settings = c.dir.files[envFile(name)]
-	}
-	i := slices.IndexFunc(c.newMembers, func(n newMember) bool { return n.keyIsNew && n.address == address })
-	if i >= 0 {
-		settings = c.newMembers[i].settings
-	}
-	if i >= 0 && o.PlanOnly { // a plan discards the key, so its address must not be used
-		address = signing.Address{}
-	}
-	if settings == "" {
-		return Member{Name: name, Address: address}
-	}
-	role := c.dir.ownRole(envfile.Parse(settings)["GP_DATABASEURL"])
-	return Member{Name: name, Address: address, File: envFile(name), DatabaseRole: role}
-}
-
-func (c *change) fileWarnings() []string {
-	compose, exists := c.dir.files[composeFile]
-	edited, recognized := editCompose(compose, c.newMembers)
-	warnings := connectionWarnings(edited)
-	if exists && !recognized {
-		warnings = append(warnings, fmt.Sprintf("%s has been customized and was not updated. Every node, including "+
-			"the bootstrap node, needs a service with the volume %s and the environment variable %s",
-			composeFile, rosterMount, rosterSetting))
-	}
-	script, exists := c.dir.files[localScript]
-	if exists && !setsRosterFile(pointScriptToRoster(script)) {
-		warnings = append(warnings, fmt.Sprintf("%s has been customized and was not updated. It must export %s",
-			localScript, scriptSetting))
-	}
-	for _, n := range c.newMembers {
-		if n.settings != "" && !n.keyIsNew {
-			warnings = append(warnings, fmt.Sprintf("%s already exists, so %s reuses its key", envFile(n.name), n.name))
-		}
-	}
-	return warnings
 }

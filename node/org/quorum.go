@@ -20,23 +20,27 @@ func IsUnsafe(period roster.Period) bool { return period.Quorum < safeQuorum(per
 
 // periods returns the periods that the change can affect. The first starts at the change's date.
 func (c *change) periods() []roster.Period {
-	periods := slices.Clone(c.roster.PeriodsFrom(c.date))
+	periods := slices.Clone(c.after.PeriodsFrom(c.date))
 	periods[0].From = c.date
 	return periods
 }
 
 func describeQuorum(period roster.Period) string {
-	return fmt.Sprintf("from %s the quorum is %d of %d", global.RFC3339(period.From), period.Quorum, len(period.Members))
+	text := fmt.Sprintf("the quorum is %d of %d", period.Quorum, len(period.Members))
+	if period.From.IsZero() {
+		return text
+	}
+	return "from " + global.RFC3339(period.From) + " " + text
 }
 
 // checkQuorums rejects an unsafe quorum that nobody chose. The quorums of later periods were chosen without this
 // change in mind.
-func (c *change) checkQuorums(o ChangeOptions, now time.Time) error {
+func (c *change) checkQuorums(now time.Time) error {
 	for i, period := range c.periods() {
 		isSame := func(old roster.Period) bool {
 			return old.Quorum == period.Quorum && len(old.Members) == len(period.Members)
 		}
-		isChosen := i == 0 && o.Quorum != 0 || slices.ContainsFunc(c.dir.roster.PeriodsFrom(now), isSame)
+		isChosen := i == 0 && c.Quorum != 0 || slices.ContainsFunc(c.before.PeriodsFrom(now), isSame)
 		if isChosen || !IsUnsafe(period) {
 			continue
 		}
@@ -49,10 +53,10 @@ func (c *change) checkQuorums(o ChangeOptions, now time.Time) error {
 	return nil
 }
 
-// quorumWarnings warns about unsafe or fragile quorums. The result is never nil.
-func (c *change) quorumWarnings() []string {
+// QuorumWarnings warns about unsafe or fragile quorums. The result is never nil.
+func QuorumWarnings(periods []roster.Period) []string {
 	warnings := []string{}
-	for _, period := range c.periods() {
+	for _, period := range periods {
 		if period.Quorum == len(period.Members) {
 			warnings = append(warnings, describeQuorum(period)+", so one offline or slow node stops all prices")
 		}

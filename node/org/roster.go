@@ -1,12 +1,14 @@
 package org
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
@@ -40,19 +42,74 @@ func ParseRoster(text string, quorum int) (RosterText, error) {
 	return RosterText{Roster: parsed, Text: plain}, nil
 }
 
-// withMembers returns the roster with members added and removed at date.
-func (r RosterText) withMembers(
-	newMembers []newMember, leaving []signing.Address, date time.Time,
-) (RosterText, error) {
+// Member is a member of a network's roster.
+type Member struct {
+	Name         string          `json:"name"`                    // empty if its roster line has no name
+	Address      signing.Address `json:"address,omitzero"`        // zero in a plan if the key has yet to be generated
+	File         string          `json:"file,omitempty"`          // its env file, if the directory has its key
+	DatabaseRole string          `json:"database_role,omitempty"` // set only if no other node shares the role
+}
+
+// line returns the roster line of a member that joins at the given time.
+func (m Member) line(from time.Time) string {
+	line := roster.MemberLine{Address: m.Address, From: from, Comment: m.Name}
+	return line.Text()
+}
+
+// NewRoster returns the first roster of a network. header is a comment, or empty. If quorum is 0, the roster states none.
+func NewRoster(header string, quorum int, members []Member) (RosterText, error) {
+	if err := checkDistinct(members); err != nil {
+		return RosterText{}, err
+	}
+	text := header
+	if quorum != 0 {
+		text += roster.QuorumLine{Count: quorum}.Text()
+	}
+	for _, m := range members {
+		text += m.line(time.Time{})
+	}
+	return ParseRoster(text, quorum)
+}
+
+func checkDistinct(members []Member) error {
+	for i, m := range members {
+		repeats := func(other Member) bool { return other.Address == m.Address || m.Name != "" && other.Name == m.Name }
+		if slices.ContainsFunc(members[:i], repeats) {
+			return global.Usagef("%s is listed twice: another member has the same name or key", m.Name)
+		}
+	}
+	return nil
+}
+
+// WithChange returns the roster with members added and removed at date. If quorum is 0, the quorum stays the same if the
+// number of members does, and otherwise becomes the smallest safe one.
+func (r RosterText) WithChange(joining []Member, leaving []signing.Address, quorum int, date time.Time) (RosterText, error) {
 	lines := r.lines()
 	for _, m := range r.MemberLines() {
 		if slices.Contains(leaving, m.Address) && (m.Until.IsZero() || m.Until.After(date)) {
 			lines[m.Line-1] = endLine(lines[m.Line-1], m.Until, date)
 		}
 	}
-	for _, n := range newMembers {
-		line := roster.MemberLine{Address: n.address, From: date, Comment: n.name}
-		lines = append(lines, line.Text())
+	for _, m := range joining {
+		lines = append(lines, m.line(date))
+	}
+	edited, err := r.withLines(lines)
+	if err != nil {
+		return RosterText{}, err
+	}
+	before, members := r.At(date), len(edited.At(date).Members)
+	if members == len(before.Members) {
+		quorum = cmp.Or(quorum, before.Quorum)
+	}
+	return edited.withQuorum(cmp.Or(quorum, min(roster.SafeQuorum(members), consensus.MaxSigners)), date)
+}
+
+// WithoutName returns the roster without the comment on a member's lines, so that its name can pass to a successor.
+func (r RosterText) WithoutName(member signing.Address) (RosterText, error) {
+	lines := r.lines()
+	for _, m := range r.linesOf(member.String()) {
+		m.Comment = ""
+		lines[m.Line-1] = m.Text()
 	}
 	return r.withLines(lines)
 }

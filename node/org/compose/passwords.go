@@ -6,7 +6,7 @@ import (
 	"os"
 )
 
-// publishedPassword is the password that earlier releases published.
+// publishedPassword was once in docker-compose.yaml, so anyone may know it.
 const publishedPassword = "development"
 
 // createPasswords generates the missing passwords. A password in .env takes their place, and is never stored.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/internal/devkeys"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
+	"github.com/gossip-price/gossip-price/node/org"
 )
 
 // nodes lists the services that sign prices.
@@ -35,7 +37,7 @@ func (v Volumes) SetUp(log io.Writer, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	wanted, err := v.wantedTerm(&cfg)
+	members, err := v.members()
 	if err != nil {
 		return err
 	}
@@ -45,10 +47,7 @@ func (v Volumes) SetUp(log io.Writer, now time.Time) error {
 	if len(cfg.Signers) > 0 || cfg.SignersFile != "" {
 		return nil
 	}
-	if exists(v.roster()) {
-		return v.updateRoster(log, wanted, now)
-	}
-	return v.writeRoster(log, lines{}.followedBy(wanted, time.Time{}), time.Time{})
+	return v.updateRoster(log, members, cmp.Or(cfg.StatedQuorum(), roster.SafeQuorum(len(members))), now)
 }
 
 // CheckMigration rejects the upgrade of a cluster that has never been set up.
@@ -63,28 +62,31 @@ func publishedError(variable string) error {
 	return fmt.Errorf("%s uses a published key or password: remove it from .env, and run 'docker compose up -d'", variable)
 }
 
-// wantedTerm returns the members and the quorum that the settings ask for.
-func (v Volumes) wantedTerm(cfg *config.Config) (term, error) {
-	wanted := term{members: map[signing.Address]string{}}
+// members returns the members that the settings ask for. Only the cluster's own have names.
+func (v Volumes) members() (members []org.Member, err error) {
 	extra, err := roster.ParseList(input.Trim(os.Getenv("EXTRA_SIGNERS")))
 	if err != nil {
-		return term{}, fmt.Errorf("EXTRA_SIGNERS: %w", err)
+		return nil, fmt.Errorf("EXTRA_SIGNERS: %w", err)
 	}
-	for _, address := range extra {
-		if devkeys.Has(address) {
-			return term{}, publishedError("EXTRA_SIGNERS")
+	if slices.ContainsFunc(extra, devkeys.Has) {
+		return nil, publishedError("EXTRA_SIGNERS")
+	}
+	add := func(name string, address signing.Address) {
+		if !hasKey(members, address) {
+			members = append(members, org.Member{Name: name, Address: address})
 		}
-		wanted.members[address] = ""
 	}
 	for _, service := range nodes {
 		key, err := v.keyOf(service)
 		if err != nil {
-			return term{}, err
+			return nil, err
 		}
-		wanted.members[key.Address()] = service
+		add(service, key.Address())
 	}
-	wanted.quorum = cmp.Or(cfg.StatedQuorum(), roster.SafeQuorum(len(wanted.members)))
-	return wanted, nil
+	for _, address := range extra {
+		add("", address)
+	}
+	return members, nil
 }
 
 // keyOf returns the key that the user gave a service, or else the one in its data directory, which it creates if needed.

@@ -1,5 +1,5 @@
 // Package compose implements the steps that the repository's docker-compose.yaml runs, so that each cluster has keys
-// and passwords of its own. It may use the settings, the roster and keys, but never a running node.
+// and passwords of its own. It may use package org, the settings and keys, but never a running node.
 //
 // The steps are part of the binary because the image has no shell.
 package compose

@@ -57,7 +57,7 @@ func (n *Network) feedsFiles(dir string) []textfile.File {
 	if !n.config.SharedFeeds {
 		return nil
 	}
-	return []textfile.File{textfile.Public(filepath.Join(dir, feedsFile), n.feedsText)}
+	return []textfile.File{textfile.Replacement(filepath.Join(dir, feedsFile), n.feedsText)}
 }
 
 // describeFeeds returns the whole feeds file, or how it has changed. Unlike the rest of the review, it

@@ -71,7 +71,7 @@ func Join(ctx context.Context, n *Network, o JoinOptions, now time.Time) (signin
 	files = append(files, textfile.Secret(localFile, header+formatSettings(s.settings)),
 		textfile.File{Name: "data", Mode: textfile.SecretDir},
 		textfile.File{Name: acceptedDir, Mode: textfile.PublicDir})
-	if err := textfile.Create(".", slices.Concat(files, n.acceptedFiles())...); err != nil {
+	if err := textfile.Write(".", slices.Concat(files, n.acceptedFiles())...); err != nil {
 		return s.Address, nil, fmt.Errorf("write the node's files: %w; use a directory that contains only the key "+
 			"and the public directory", err)
 	}
@@ -88,7 +88,7 @@ func Update(before, n *Network) (restart bool, err error) {
 				"move that file, and accept again", feedsPath)
 		}
 	}
-	if err := textfile.Replace(".", n.acceptedFiles()...); err != nil {
+	if err := textfile.Write(".", n.acceptedFiles()...); err != nil {
 		return false, fmt.Errorf("install the change: %w", err)
 	}
 	if before.config.SharedFeeds && !n.config.SharedFeeds {
@@ -102,9 +102,9 @@ func Update(before, n *Network) (restart bool, err error) {
 // last, because they may refer to the feeds file.
 func (n *Network) acceptedFiles() []textfile.File {
 	files := []textfile.File{
-		textfile.Public(filepath.Join(acceptedDir, rosterFile), n.plainRoster()),
-		textfile.Public(fingerprintFile, n.Fingerprint()+"\n"),
+		textfile.Replacement(filepath.Join(acceptedDir, rosterFile), n.plainRoster()),
+		textfile.Replacement(fingerprintFile, n.Fingerprint()+"\n"),
 	}
 	files = append(files, n.feedsFiles(acceptedDir)...)
-	return append(files, textfile.Public(filepath.Join(acceptedDir, settingsFile), formatSettings(n.settings)))
+	return append(files, textfile.Replacement(filepath.Join(acceptedDir, settingsFile), formatSettings(n.settings)))
 }

@@ -19,14 +19,11 @@ import (
 	"github.com/gossip-price/gossip-price/node/org/internal/envfile"
 )
 
-// member is the content of a member line, the only thing that a party publishes about its node:
+// A member line is the only thing that a party publishes about its node:
 //
 //	alpha=0x1999c14C...@/dns/alpha.example/tcp/8000/p2p/16Uiu2...
-type member struct {
-	name     string
-	address  signing.Address
-	endpoint string // a multiaddr that ends in the peer ID; empty if the node accepts no connections
-}
+//
+// Its endpoint, after the @, is a multiaddr that ends in the peer ID. A node that accepts no connections has none.
 
 const (
 	defaultPort = "8000"
@@ -46,7 +43,7 @@ func MemberLine(name string, key signing.Key, host string) (string, error) {
 		}
 		line += fmt.Sprintf("@%s/p2p/%s", hostToMultiaddr(host), id)
 	}
-	_, err := parseMember(line)
+	_, _, err := parseMember(line)
 	return line, err
 }
 
@@ -66,52 +63,37 @@ func hostToMultiaddr(hostPort string) string {
 
 // parseMembers parses files or flag values. Each has one or more member lines, separated by newlines or commas.
 // Only blank lines and comments are skipped, so that no party is left out by mistake.
-func parseMembers(texts []string) ([]member, error) {
-	var lines []string
+func parseMembers(texts []string) (members []org.Member, endpoints []string, err error) {
 	for _, text := range texts {
-		items := input.List(strings.Join(envfile.WithoutComments(strings.Split(text, "\n")), ","))
-		if len(items) == 0 {
-			return nil, global.Usagef("got an empty value or file; %s", wantLine)
+		lines := input.List(strings.Join(envfile.WithoutComments(strings.Split(text, "\n")), ","))
+		if len(lines) == 0 {
+			return nil, nil, global.Usagef("got an empty value or file; %s", wantLine)
 		}
-		lines = append(lines, items...)
-	}
-	var members []member
-	for _, line := range lines {
-		m, err := parseMember(line)
-		if err != nil {
-			return nil, err
-		}
-		for _, other := range members {
-			if other.name == m.name || other.address == m.address {
-				return nil, global.Usagef("%s is listed twice: another line has the same name or key", m.name)
+		for _, line := range lines {
+			m, endpoint, err := parseMember(line)
+			if err != nil {
+				return nil, nil, err
 			}
+			members, endpoints = append(members, m), append(endpoints, endpoint)
 		}
-		members = append(members, m)
 	}
-	return members, nil
+	return members, endpoints, nil
 }
 
-func parseMember(line string) (member, error) {
+func parseMember(line string) (m org.Member, endpoint string, err error) {
 	line = input.Trim(strings.TrimPrefix(line, "member line")) // the label in keygen's output
 	name, rest, hasName := strings.Cut(line, "=")
 	if !hasName {
-		return member{}, global.Usagef("%.60q: %s", roster.HideKeys(line), wantLine)
-	}
-	if err := org.CheckName(name); err != nil {
-		return member{}, err
+		return m, "", global.Usagef("%.60q: %s", roster.HideKeys(line), wantLine)
 	}
 	addressText, endpoint, hasEndpoint := strings.Cut(rest, "@")
-	address, err := signing.ParseAddress(addressText)
-	if err != nil {
-		return member{}, global.Usagef("%s: %.60q: %s", name, roster.HideKeys(addressText), roster.WantAddress)
+	if m, err = org.ParseMember(name, addressText); err != nil || !hasEndpoint {
+		return m, "", err
 	}
-	if hasEndpoint {
-		if err := checkEndpoint(endpoint, address); err != nil {
-			return member{}, global.Usagef("%s: %v; %s, with a host such as %[1]s.example or 203.0.113.1:8000",
-				name, err, wantLine)
-		}
+	if err := checkEndpoint(endpoint, m.Address); err != nil {
+		return m, "", global.Usagef("%s: %v; %s, with a host such as %[1]s.example or 203.0.113.1:8000", name, err, wantLine)
 	}
-	return member{name: name, address: address, endpoint: endpoint}, nil
+	return m, endpoint, nil
 }
 
 // checkEndpoint also catches a truncated or mixed-up line, because the peer ID and the address derive from

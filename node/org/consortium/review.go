@@ -103,16 +103,7 @@ func (n *Network) HasUnsafeQuorum(now time.Time) bool {
 }
 
 func (n *Network) warnings(before *Network, now time.Time) (warnings []string) {
-	for _, period := range n.Roster.PeriodsFrom(now) {
-		members := len(period.Members)
-		quorum := fmt.Sprintf("the quorum is %d of %d%s", period.Quorum, members, dated("from", period.From))
-		if org.IsUnsafe(period) {
-			warnings = append(warnings, quorum+", which is unsafe: too few keys are needed to sign a price")
-		} else if period.Quorum == members {
-			warnings = append(warnings, quorum+", so one offline node stops all prices")
-		}
-	}
-	warnings = slices.Concat(warnings, n.hostWarnings(), n.config.Warnings(), n.feedsNotes)
+	warnings = slices.Concat(org.QuorumWarnings(n.Roster.PeriodsFrom(now)), n.hostWarnings(), n.config.Warnings(), n.feedsNotes)
 	if n.ignoresFeeds {
 		warnings = append(warnings, "the fingerprint doesn't cover the directory's "+feedsFile+"; "+howToShareFeeds)
 	}

@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"text/template"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -156,7 +155,7 @@ func (s *service) composeFiles() ([]textfile.File, error) {
 	if err := s.rewritePaths(relative); err != nil {
 		return nil, err
 	}
-	text, err := s.render("docker-compose.yaml")
+	text, err := textfile.Render(templates, "docker-compose.yaml", s)
 	return []textfile.File{
 		textfile.Public("docker-compose.yaml", text),
 		textfile.Secret(".env", "# SECRET. Read by Docker Compose.\n"+formatSettings(env)),
@@ -184,7 +183,7 @@ func (s *service) systemdFiles() ([]textfile.File, error) {
 	if s.PasswordFile != "" {
 		s.settings["GP_KEYPASSWORD_FILE"] = s.PasswordFile
 	}
-	text, err := s.render("gossip-price.service")
+	text, err := textfile.Render(templates, "gossip-price.service", s)
 	return []textfile.File{textfile.Public(UnitName(s.Network), text)}, err
 }
 
@@ -217,12 +216,3 @@ func (s *service) rewritePaths(rewrite func(string) (string, error)) (failure er
 
 //go:embed template
 var templates embed.FS
-
-func (s *service) render(name string) (string, error) {
-	var text strings.Builder
-	parsed, err := template.ParseFS(templates, "template/"+name)
-	if err == nil {
-		err = parsed.Execute(&text, s)
-	}
-	return text.String(), err
-}

@@ -21,7 +21,9 @@ func Explain(options org.ChangeOptions, outcome org.Outcome, now time.Time) stri
 	s := &changeSteps{Outcome: outcome, options: options}
 	s.writeSummary()
 	s.writeCopyStep(now)
-	s.writeRestartSteps()
+	if s.RestartMachines {
+		s.writeRestartStep()
+	}
 	if !options.Cancel {
 		for _, m := range s.Added {
 			s.writeStartStep(m)
@@ -134,23 +136,15 @@ func (s *changeSteps) writeCopyStep(now time.Time) {
 	s.linef("       install -m 0644 roster.txt /etc/gossip-price/")
 	s.linef("   On Kubernetes, apply the output of 'gossip-price org kubernetes %s' instead.", s.shellDir())
 	s.linef("   'gossip-price status' lists members that don't have it yet. It doesn't check bootstrap nodes.")
-	if !s.RestartLocal {
-		s.linef("   Nodes started with this directory's docker-compose.yaml or local.sh reload it automatically.")
-	}
+	s.linef("   Nodes started with this directory's docker-compose.yaml or local.sh reload it automatically.")
 }
 
-func (s *changeSteps) writeRestartSteps() {
-	if s.RestartLocal { // only release 64e38eb wrote files that don't follow the roster
-		s.stepf("By the same deadline, restart the nodes in this directory, which use a fixed member list:")
-		s.linef("   run 'docker compose up -d', or restart each 'sh local.sh'.")
-	}
-	if s.RestartMachines {
-		s.stepf("By the same deadline, on machines where GP_SIGNERS is an address list, install the new")
-		s.linef("   network.env and restart once.")
-		s.linef("   If that list or the quorum was ever edited, first add the former members and quorums to")
-		s.linef("   roster.txt (see docs/guides/members.md), or valid rows will fail verification.")
-		s.linef("   In that case, also restart the nodes that run from this directory.")
-	}
+func (s *changeSteps) writeRestartStep() {
+	s.stepf("By the same deadline, on machines where GP_SIGNERS is an address list, install the new")
+	s.linef("   network.env and restart once.")
+	s.linef("   If that list or the quorum was ever edited, first add the former members and quorums to")
+	s.linef("   roster.txt (see docs/guides/members.md), or valid rows will fail verification.")
+	s.linef("   In that case, also restart the nodes that run from this directory.")
 }
 
 func (s *changeSteps) writeStartStep(m org.Member) {

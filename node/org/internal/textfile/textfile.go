@@ -1,18 +1,14 @@
-// Package textfile reads, creates and replaces the files in an organization's or a member's directory. It may use the
+// Package textfile reads, renders and writes the files in an organization's or a member's directory. It may use the
 // disk, but knows nothing about what the files contain.
 package textfile
 
 import (
-	"errors"
-	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
-	"slices"
+	"strings"
+	"text/template"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/node/internal/atomicfile"
 )
 
 // File is a file or directory to write.
@@ -20,6 +16,9 @@ type File struct {
 	Name string
 	Text string
 	Mode fs.FileMode
+
+	replaces  bool // it may exist already
+	isMounted bool
 }
 
 // The modes of directories.
@@ -28,54 +27,35 @@ const (
 	SecretDir = fs.ModeDir | 0o700
 )
 
-// Public returns a file that every user may read.
-func Public(name, text string) File { return File{name, text, 0o644} }
+// Public returns a new file that every user may read.
+func Public(name, text string) File { return File{Name: name, Text: text, Mode: 0o644} }
 
-// Secret returns a file that only its owner may read.
-func Secret(name, text string) File { return File{name, text, 0o600} }
+// Secret returns a new file that only its owner may read.
+func Secret(name, text string) File { return File{Name: name, Text: text, Mode: 0o600} }
+
+// Replacement returns new content for a file, which keeps its permissions. If there is no such file, it is public.
+func Replacement(name, text string) File {
+	return File{Name: name, Text: text, Mode: 0o644, replaces: true}
+}
+
+// Mounted returns a Replacement for containers, which run as another user. Every user may read it and its directory,
+// regardless of the umask.
+func Mounted(name, text string) File {
+	return File{Name: name, Text: text, Mode: 0o644, replaces: true, isMounted: true}
+}
 
 // Read returns a file as UTF-8 with LF line endings, which the edits rely on. Every file has the size limit that
 // nodes apply to the roster.
 func Read(path string) (string, error) { return global.ReadFile(path, roster.MaxFileBytes) }
 
-// Create creates all of the files in dir, or none. It never overwrites anything.
-func Create(dir string, files ...File) error {
-	for i, f := range files {
-		if err := f.create(dir); err != nil {
-			for _, created := range slices.Backward(files[:i]) {
-				err = errors.Join(err, os.Remove(filepath.Join(dir, created.Name)))
-			}
-			return err
-		}
+// Render fills in one of the templates in the directory "template".
+func Render(templates fs.FS, name string, data any) (string, error) {
+	var text strings.Builder
+	parsed, err := template.ParseFS(templates, "template/"+name)
+	if err == nil {
+		err = parsed.Execute(&text, data)
 	}
-	return nil
-}
-
-func (f File) create(dir string) error {
-	path := filepath.Join(dir, f.Name)
-	if f.Mode.IsDir() {
-		return os.Mkdir(path, f.Mode.Perm())
-	}
-	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, f.Mode)
-	if err != nil {
-		return err
-	}
-	_, err = out.WriteString(f.Text)
-	if err := errors.Join(err, out.Sync(), out.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	return nil
-}
-
-// Replace replaces each file atomically, so that a running node never reads part of one.
-func Replace(dir string, files ...File) error {
-	for _, f := range files {
-		target := filepath.Join(dir, f.Name)
-		if err := atomicfile.Write(target, []byte(f.Text), f.Mode); err != nil {
-			return fmt.Errorf("replace %s: %w", target, err)
-		}
-	}
-	return nil
+	return text.String(), err
 }
 
 // Names returns the files' names. That of a directory ends with a slash.
