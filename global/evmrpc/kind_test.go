@@ -46,6 +46,10 @@ func TestJSONRPCErrorMeansTheSameUnderAnyStatus(t *testing.T) {
 		{evmrpc.TooLarge, -32603, "EVM error OutOfGas", `null`},
 		{evmrpc.TooLarge, 3, "execution reverted: out of gas", `null`},
 		{evmrpc.TooLarge, -32005, "Transaction gas limit exceeds block gas limit", `null`},
+		{evmrpc.TooLarge, -32003, "response too large", `null`},
+		{evmrpc.TooLarge, -32008, "Response is too big", `null`},
+		{evmrpc.TooLarge, -32602, "Response size exceeded", `null`},
+		{evmrpc.TooLarge, -32005, "Number of requests exceeds max batch size", `null`},
 
 		{evmrpc.MissingBlock, 3, "Unknown block", `null`},
 		{evmrpc.MissingBlock, 3, "Unknown block", `"0x1a2b3c4d"`},
@@ -59,11 +63,14 @@ func TestJSONRPCErrorMeansTheSameUnderAnyStatus(t *testing.T) {
 		{evmrpc.RateLimited, -32005, "no", `null`},
 		{evmrpc.RateLimited, 429, "no", `null`},
 		{evmrpc.RateLimited, 3, "over rate limit", `null`},
+		{evmrpc.RateLimited, -32005, "rate limit exceeded for this bucket size", `null`},
 
 		{evmrpc.TimedOut, -32000, "execution aborted (timeout = 5s)", `null`},
 		{evmrpc.TimedOut, 3, "execution reverted: request timed out", `null`},
 
 		{evmrpc.Unknown, 3, "internal error", `null`},
+		{evmrpc.Unknown, -32000, "queue size exceeded", `null`},
+		{evmrpc.Unknown, -32000, "backlog too large", `null`},
 		{evmrpc.Unknown, 3, "no state", hash},
 		{evmrpc.Unknown, -32015, "VM execution error", `null`},
 		{evmrpc.Unknown, -32601, "method not found", `null`},
