@@ -5,8 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"math"
 	"strings"
 
 	jsonv2 "github.com/go-json-experiment/json"
@@ -26,21 +24,18 @@ const (
 // lenient accepts what consensus.CheckJSON rejects later, on all cores and with a better message.
 var lenient = jsonv2.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 
-// jsonReader feeds the input to a decoder. A decoder can't continue after invalid JSON, so it is reset for each value.
+// jsonReader feeds the input to a decoder, one line at a time.
 type jsonReader struct {
 	lines   *input.Lines
 	decoder jsontext.Decoder
 
 	line   string // the current line, trimmed
+	number int    // of that line
 	offset int    // of its unread part
-	indent int    // of the current line
-
-	firstLine   int // on which the current value starts
-	firstIndent int // of that line
-	size        int // bytes read for the value
+	size   int    // bytes read for the current value
 }
 
-// readJSON reads JSON, starting at the current line. It returns io.EOF at the end of the input.
+// readJSON reads JSON values, starting at the current line. It returns io.EOF at the end of the input.
 func readJSON(lines *input.Lines, out *parser) (err error) {
 	r := &jsonReader{lines: lines}
 	for r.startLine(); err == nil; {
@@ -63,48 +58,42 @@ func (r *jsonReader) nextLine() error {
 }
 
 func (r *jsonReader) startLine() {
-	text := r.lines.Text
-	r.line = strings.TrimSuffix(input.Trim(text), "+") + "\n" // psql marks line breaks inside a value with +
-	r.offset = 0
-	r.indent = len(text) - len(strings.TrimLeft(text, "[ \t")) // json_agg aligns its rows after the "["
+	r.line = strings.TrimSuffix(input.Trim(r.lines.Text), "+") + "\n" // psql marks line breaks inside a value with +
+	r.number, r.offset = r.lines.Number, 0
 }
 
-// readValue queues the value at the current offset. If it is invalid, the fault covers all text up to the next row.
+// readValue queues the value at the current offset. Invalid JSON within one line spoils only the rest of that line. If
+// it spans lines, nobody can tell where the next row starts, so it ends the input.
 func (r *jsonReader) readValue(out *parser) error {
-	r.firstLine, r.firstIndent, r.size = r.lines.Number, r.indent, 0
-	if r.line[r.offset] != '{' {
-		r.firstIndent = math.MaxInt // nothing is nested in stray text
-	}
-	r.decoder.Reset(r, lenient)
+	first := r.number
+	r.size = 0
+	r.decoder.Reset(r, lenient) // a decoder can't continue after invalid JSON
 	text, err := r.decoder.ReadValue()
-	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		if _, err := io.Copy(io.Discard, r); err != nil {
-			return err
-		}
-		fault := fmt.Errorf("%w in JSON; skipped to the next line that starts a row", syntax.Err)
-		skipped := parsedObject{line: r.firstLine, fault: fault}
-		return out.objects.add(0, func() parsedObject { return skipped })
-	}
-	if err != nil {
+	syntax, isInvalid := errors.AsType[*jsontext.SyntacticError](err)
+	switch {
+	case err == nil:
+		r.offset -= len(r.decoder.UnreadBuffer())
+		return out.addObject(first, bytes.Clone(text))
+	case !isInvalid:
 		return errors.Unwrap(err) // the error from Read
+	case r.number > first:
+		return fmt.Errorf("line %d: %w in the JSON that continues to line %d, so the rest of the input was not read",
+			first, syntax.Err, r.number)
 	}
-	r.offset -= len(r.decoder.UnreadBuffer())
-	return out.addObject(r.firstLine, bytes.Clone(text))
+	r.offset = len(r.line)
+	skipped := parsedObject{line: first, fault: fmt.Errorf("%w in JSON; skipped to the next line", syntax.Err)}
+	return out.objects.add(0, func() parsedObject { return skipped })
 }
 
-// Read returns the text of the current value, and io.EOF at the line that starts the next row. Nested objects are
-// always indented, so a value that reaches that line is truncated.
+// Read returns the next part of the current value.
 func (r *jsonReader) Read(p []byte) (int, error) {
 	if r.offset == len(r.line) {
 		if err := r.nextLine(); err != nil {
 			return 0, err
 		}
 	}
-	if r.offset == 0 && r.lines.Number > r.firstLine && startsJSON(r.line) && r.indent <= r.firstIndent {
-		return 0, io.EOF
-	}
 	if r.size > maxText {
-		return 0, fmt.Errorf("line %d: JSON object exceeds 64 MiB; export one row per line", r.firstLine)
+		return 0, fmt.Errorf("line %d: JSON object exceeds 64 MiB; export one row per line", r.number)
 	}
 	n := copy(p[:min(len(p), maxRead)], r.line[r.offset:])
 	r.offset += n
