@@ -38,7 +38,7 @@ type migration struct {
 	onNote   func(text string)
 	ran      []string
 
-	indexes       []index          // those that migrateSchema left to addIndexes
+	indexes       []*schema.Index  // those that migrateSchema left to addIndexes
 	comments      []comment        // those that migrateSchema left to addComments
 	awaitType     []*schema.Column // their fill needs the type that the owner was advised to give them
 	createsPrices bool             // the table is new

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/gossip-price/gossip-price/migrations/grants"
-
 	"github.com/gossip-price/gossip-price/migrations/sqldb"
 )
 
@@ -99,23 +99,23 @@ func (m *migration) addIndexes(ctx context.Context) error {
 	for _, i := range m.indexes {
 		added, err := m.addIndex(ctx, i)
 		if !added {
-			m.comments = slices.DeleteFunc(m.comments, func(c comment) bool { return c.relation == i.name })
+			m.comments = slices.DeleteFunc(m.comments, func(c comment) bool { return c.relation == i.Name })
 		}
 		if grants.Denied(err) {
 			err = fmt.Errorf("%w; %s, with the CREATE privilege on their schema", err, ownerHint)
 		}
 		if err != nil && m.dry { // ErrIndexUnfinished would claim that changes were applied
-			m.warn("index %s can't be planned: %v", i.name, err)
-			m.ran = append(m.ran, fmt.Sprintf("-- index %q is missing", i.name))
+			m.warn("index %s can't be planned: %v", i.Name, err)
+			m.ran = append(m.ran, fmt.Sprintf("-- index %q is missing", i.Name))
 		} else if err != nil {
-			failures = append(failures, fmt.Errorf("add index %s: %w; %w%s", i.name, err, ErrIndexUnfinished, indexRemedy(i, err)))
+			failures = append(failures, fmt.Errorf("add index %s: %w; %w%s", i.Name, err, ErrIndexUnfinished, m.indexRemedy(i, err)))
 		}
 	}
 	return errors.Join(failures...)
 }
 
 // indexRemedy returns advice to append to a failed build. It suggests a retry only if one can succeed.
-func indexRemedy(i index, err error) string {
+func (m *migration) indexRemedy(i *schema.Index, err error) string {
 	if grants.Denied(err) { // the error has its own
 		return ""
 	}
@@ -123,7 +123,7 @@ func indexRemedy(i index, err error) string {
 	case state == "42P07": // duplicate relation
 		return "; to add it, rename the other table or index with that name, and run migrate again"
 	case slices.Contains([]string{"0A", "22", "42", "54"}, state[:2]): // unsupported, bad data, invalid SQL, too large
-		return "; to add it, correct " + i.place
+		return "; to add it, correct " + m.file.Describe(i)
 	}
 	return "; to finish it, run migrate again, without --partition or --decimals, when no long transaction such as pg_dump is open"
 }
