@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -60,12 +61,14 @@ func (n Network) Compare(ctx context.Context, state State, owner signing.Address
 		c.addDifference("%v", err)
 		return c, nil
 	}
-	if err := c.compare(state, n, owner, now); err != nil {
+	c.compareOwner(state, owner)
+	c.warnAboutNetwork(n, state.Owner, now)
+	if err := c.compareSettings(state, n, now); err != nil {
 		return nil, err
 	}
 	if len(c.Calls) > 0 && n.mayBeOutdated(state, now) {
-		c.Warnings = append(c.Warnings, outdatedRoster)
-		c.Calls[0].Warning = strings.TrimSuffix(confirmRoster+"; "+c.Calls[0].Warning, "; ") // keeps all calls out of --data
+		c.addWarning(outdatedRoster)
+		c.withholdCalls(confirmRoster)
 	}
 	c.dropRejectedCalls(ctx, state)
 	c.describePairs(state, now)
@@ -100,22 +103,20 @@ func (n Network) CheckName(state State) error {
 	return nil
 }
 
-// compare fills in the differences, warnings and calls that concern the owner and the roster.
-func (c *Comparison) compare(state State, network Network, owner signing.Address, now time.Time) (err error) {
-	if owner != (signing.Address{}) && owner != state.Owner {
+// compareOwner checks who controls the contract. Without an expected owner, a pending transfer may be intended.
+func (c *Comparison) compareOwner(state State, expected signing.Address) {
+	var nobody signing.Address
+	if expected != nobody && expected != state.Owner {
 		c.addDifference("the owner is %s, not %s; the current owner must call transferOwnership, "+
-			"then the new owner must call acceptOwnership", state.Owner, owner)
+			"then the new owner must call acceptOwnership", state.Owner, expected)
 	}
-	if isPending := state.Pending != (signing.Address{}); isPending && owner == (signing.Address{}) {
-		c.Warnings = append(c.Warnings, state.describePending()) // the transfer may be intended
-	} else if isPending && state.Pending != owner {
+	switch {
+	case state.Pending == nobody || state.Pending == expected:
+	case expected == nobody:
+		c.addWarning("%s", state.describePending())
+	default:
 		c.addDifference("%s", state.describePending())
 	}
-	c.warn(state, network, now)
-	plan := c.plan(state, network, now)
-	c.Differences = append(c.Differences, plan.Differences...)
-	c.Calls, err = encodeCalls(plan.Calls...)
-	return err
 }
 
 func (s *State) describePending() string {
@@ -123,60 +124,42 @@ func (s *State) describePending() string {
 		"to cancel that, the owner must call transferOwnership with the zero address", s.Pending)
 }
 
-// plan returns the differences and the calls that fix them. The owner may have chosen the contract's maxAge, so
-// a roster change keeps it. It may also be left over from another interval, which the chain doesn't reveal.
-func (c *Comparison) plan(state State, network Network, now time.Time) contracts.Plan {
-	if network.IsMaxAgeChosen || network.MaxAge == 0 || network.MaxAge == state.MaxAge {
-		return state.Plan(network.Goal, now)
+// compareSettings adds the differences in the roster and in maxAge, and the calls that fix them.
+func (c *Comparison) compareSettings(state State, n Network, now time.Time) (err error) {
+	plan := state.Plan(contracts.Goal{Roster: n.Roster, Round: n.Round}, now)
+	action := n.decideMaxAge(state.MaxAge, len(plan.Differences) > 0)
+	if action.changesMaxAge() {
+		plan = state.Plan(n.Goal, now)
 	}
-	rosterOnly := state.Plan(contracts.Goal{Roster: network.Roster, Round: network.Round}, now)
-	if state.MaxAge > network.MaxAge+maxAgeTolerance {
-		return c.planLongMaxAge(rosterOnly, state.Plan(network.Goal, now), network.MaxAge)
+	if c.Calls, err = encodeCalls(plan.Calls...); err != nil {
+		return err
 	}
-	expiresBetweenPrices := state.MaxAge <= network.MaxAge-maxAgeMargin
-	if expiresBetweenPrices && len(rosterOnly.Differences) == 0 {
-		c.Warnings = append(c.Warnings, fmt.Sprintf("the call raises maxAge; if the owner chose %d s, "+
-			"don't send it, and pass --max-age %[1]ds", c.MaxAge))
-		return state.Plan(network.Goal, now)
-	}
-	c.Warnings = append(c.Warnings, fmt.Sprintf("keeping the contract's maxAge of %d s; if the owner didn't choose it, "+
-		"pass --max-age %ds, the default for this network; --max-age %[1]ds silences this warning",
-		c.MaxAge, network.MaxAge/time.Second))
-	return rosterOnly
+	c.explainMaxAge(action, n.MaxAge)
+	c.Differences = append(c.Differences, plan.Differences...)
+	return nil
 }
 
-// planLongMaxAge counts a maxAge far above the default as a difference. A slow chain may need it, so the call that
-// lowers it carries a warning, which keeps the call out of --data.
-func (c *Comparison) planLongMaxAge(rosterOnly, lowering contracts.Plan, standard time.Duration) contracts.Plan {
-	seconds := int64(standard / time.Second)
-	c.Warnings = append(c.Warnings, fmt.Sprintf("anyone can push or read a signed price that is up to %d s old; "+
-		"pass --max-age %ds to lower maxAge to this network's default, or --max-age %[1]ds if the owner chose it",
-		c.MaxAge, seconds))
-	if len(rosterOnly.Differences) > 0 {
-		c.addDifference("maxAge is %d s instead of %d s, and the calls that change the roster keep it", c.MaxAge, seconds)
-		return rosterOnly
+func (c *Comparison) warnAboutNetwork(n Network, owner signing.Address, now time.Time) {
+	c.Warnings = append(c.Warnings, slices.Concat(n.KeyWarnings(owner, now), n.maxAgeWarnings())...)
+	if n.Name == "" {
+		c.addWarning("the network name was not checked; pass --network to check it")
 	}
-	if len(lowering.Calls) > 0 {
-		lowering.Calls[0].Warning = fmt.Sprintf(
-			"this call lowers maxAge, so --data prints it only with --max-age %ds", seconds)
+	if n.MaxAge == 0 {
+		c.addWarning("maxAge was not checked; pass --interval to check it")
 	}
-	if len(lowering.Calls) > 1 {
-		lowering.Calls[0].Warning += "; the other calls only restore the scheduled changes that it cancels"
+}
+
+// withholdCalls keeps the calls out of --data, by giving the first one a warning (see SendableData).
+func (c *Comparison) withholdCalls(warning string) {
+	if len(c.Calls) > 0 {
+		c.Calls[0].Warning = strings.TrimSuffix(warning+"; "+c.Calls[0].Warning, "; ")
 	}
-	return lowering
 }
 
 func (c *Comparison) addDifference(format string, args ...any) {
 	c.Differences = append(c.Differences, fmt.Sprintf(format, args...))
 }
 
-func (c *Comparison) warn(state State, network Network, now time.Time) {
-	c.Warnings = append(c.Warnings, network.KeyWarnings(state.Owner, now)...)
-	c.Warnings = append(c.Warnings, network.maxAgeWarnings()...)
-	if network.Name == "" {
-		c.Warnings = append(c.Warnings, "the network name was not checked; pass --network to check it")
-	}
-	if network.MaxAge == 0 {
-		c.Warnings = append(c.Warnings, "maxAge was not checked; pass --interval to check it")
-	}
+func (c *Comparison) addWarning(format string, args ...any) {
+	c.Warnings = append(c.Warnings, fmt.Sprintf(format, args...))
 }
