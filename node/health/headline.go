@@ -72,12 +72,9 @@ func (r *Report) unsignedPairs() (pairs []price.Pair) {
 }
 
 func (n *Network) pairsWithoutQuorum() (pairs []price.Pair) {
-	if n.Margin == nil || n.Margin.Failures >= 0 {
-		return nil
-	}
-	for _, v := range n.Current() {
-		if count := countHeads(n, v, comingRounds); count.failures(n, v) < 0 {
-			pairs = append(pairs, v.Pair)
+	for _, c := range n.counts {
+		if c.failures < 0 {
+			pairs = append(pairs, c.verdict.Pair)
 		}
 	}
 	return pairs

@@ -2,19 +2,126 @@ package health
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
-// The safety margin is how many more members can fail before prices stop being signed. It combines the recent verdicts
-// with the members' current state. standingOf decides which members count toward it.
+// The safety margin is how many more members can fail before prices stop being signed:
+//
+//	margin = members that count - quorum
+//
+// A member counts for a pair if it has no fault and no doubt. A fault is evidence about the last decided round, such as an
+// outlier. A doubt is a reason why the member may miss a coming one (doubts.go). Doubts can't show that prices have
+// stopped, so they lower the margin only to zero. The network's margin is that of its weakest pair.
+
+// headcount is one pair's safety margin, with the members that it rests on.
+type headcount struct {
+	verdict          *agreement.Verdict
+	failures         int   // the margin
+	working          int   // the members without a fault
+	counted          []int // those without a doubt either, as indexes into Network.Members
+	faulty, doubtful []exclusion
+}
+
+// exclusion is the reason why a member doesn't count.
+type exclusion struct {
+	member *members.Member
+	reason string
+}
+
+// countHeads returns a headcount for each verdict, except those of halted pairs, unless all pairs are halted.
+func (n *Network) countHeads(verdicts []*agreement.Verdict) (counts []headcount) {
+	anyActive := slices.ContainsFunc(verdicts, func(v *agreement.Verdict) bool { return !v.Halted })
+	for _, v := range verdicts {
+		if !v.Halted || !anyActive {
+			counts = append(counts, n.countPair(v))
+		}
+	}
+	return counts
+}
+
+func (n *Network) countPair(v *agreement.Verdict) headcount {
+	c := headcount{verdict: v}
+	// In a small roster, a member that wasn't asked has joined since, and will observe from now on.
+	mayBeUnasked := (v.Open || len(n.Members) > consensus.MaxSigners) && n.IsConclusive(v) && !v.Halted
+	for i := range n.Members {
+		m := &n.Members[i]
+		if mayBeUnasked && v.Of(m.Address).Stance == agreement.NotAsked {
+			continue
+		}
+		if fault := faultOf(m, v); fault != "" {
+			c.faulty = append(c.faulty, exclusion{m, fault})
+		} else {
+			c.counted = append(c.counted, i)
+		}
+	}
+	c.working = min(len(c.counted), consensus.MaxSigners)
+	if v.IsTie() {
+		c.working = min(c.working, v.Agreeing)
+	}
+	spare := c.working - n.Roster.Quorum
+
+	medians := possibleMedians(v, spare)
+	c.counted = slices.DeleteFunc(c.counted, func(i int) bool {
+		m := &n.Members[i]
+		doubt := cmp.Or(n.Doubts[m.Address], n.doubtAboutPrice(m, v, medians))
+		if doubt != "" {
+			c.doubtful = append(c.doubtful, exclusion{m, doubt})
+		}
+		return doubt != ""
+	})
+	c.failures = min(spare, max(0, min(c.working, len(c.counted))-n.Roster.Quorum-n.changeCost))
+	return c
+}
+
+// faultOf returns why a member isn't helping a pair to its quorum, or "".
+func faultOf(m *members.Member, v *agreement.Verdict) string {
+	isOwn := func(s consensus.Signed) bool { return s.Signer == m.Address }
+	switch priceFault := v.Fault(v.Of(m.Address)); {
+	case m.IsOffline():
+		return "is offline"
+	case priceFault != "":
+		return priceFault
+	case missesSignatures(v) && !slices.ContainsFunc(v.Signers, isOwn):
+		return "sent no signature"
+	}
+	return ""
+}
+
+// missesSignatures reports whether a quorum agreed on the price, but too few members signed it.
+func missesSignatures(v *agreement.Verdict) bool {
+	return v.Final && !v.Settled() && v.Agreeing >= v.Quorum && len(v.Signers) < v.Quorum
+}
+
+// asked returns how many members were asked for a price.
+func (c *headcount) asked() int {
+	return min(len(c.counted)+len(c.doubtful)+len(c.faulty), consensus.MaxSigners)
+}
+
+// weakest returns the first headcount with the lowest margin. counts must not be empty.
+func weakest(counts []headcount) headcount {
+	return slices.MinFunc(counts, func(a, b headcount) int { return a.failures - b.failures })
+}
+
+// addMargin sets n.Margin from n.counts.
+func (n *Network) addMargin() {
+	if len(n.counts) == 0 {
+		n.Margin = nil
+		return
+	}
+	c := weakest(n.counts)
+	excluded := c.asked() - min(c.working, len(c.counted))
+	n.Margin = &Margin{Failures: c.failures, Text: n.describeMargin(&c), Pair: c.verdict.Pair, Excluded: excluded}
+	alike := slices.DeleteFunc(slices.Clone(n.counts), func(other headcount) bool { return other.failures != c.failures })
+	if len(alike) > 1 && excluded > 0 {
+		n.Margin.Text += ", and the same goes for " + global.Plural(len(alike)-1, "other pair")
+	}
+}
 
 // ForPair returns a copy of n whose verdicts, margin and participation cover only one pair.
 func (n *Network) ForPair(pair price.Pair) Network {
@@ -25,67 +132,9 @@ func (n *Network) ForPair(pair price.Pair) Network {
 			only.Verdicts = append(only.Verdicts, []agreement.Verdict{*v})
 		}
 	}
-	only.Margin = only.weakest(only.Current())
+	only.counts = only.countHeads(only.Current())
+	only.addMargin()
 	return only.WithParticipation()
-}
-
-// explain describes why a pair is getting no price, or returns "" if that isn't known.
-func (n *Network) explain(pair price.Pair) string {
-	if margin := n.ForPair(pair).Margin; margin != nil && margin.Failures < 0 {
-		return margin.Text
-	}
-	return ""
-}
-
-// Current returns, for each pair, the verdict that its safety margin is based on.
-func (n *Network) Current() (current []*agreement.Verdict) {
-	if len(n.Verdicts) == 0 {
-		return nil
-	}
-	for pair := range n.Verdicts[0] {
-		current = append(current, currentVerdict(n, pair))
-	}
-	return current
-}
-
-// currentVerdict returns a pair's latest conclusive verdict. If that one has no quorum, or there is none, a newer
-// settled verdict is used instead, so that waiting for one member's observation doesn't look like an outage.
-// The last resort is the newest verdict.
-func currentVerdict(n *Network, pair int) *agreement.Verdict {
-	var newestSettled *agreement.Verdict
-	for _, round := range slices.Backward(n.Verdicts) {
-		v := &round[pair]
-		switch isConclusive := n.IsConclusive(v); {
-		case isConclusive && v.Settled():
-			return v
-		case isConclusive:
-			return cmp.Or(newestSettled, v)
-		case v.Settled() && newestSettled == nil:
-			newestSettled = v
-		}
-	}
-	return cmp.Or(newestSettled, &n.Verdicts[len(n.Verdicts)-1][pair])
-}
-
-// IsConclusive reports whether a verdict is final, or is settled and waits only for members that are offline.
-func (n *Network) IsConclusive(v *agreement.Verdict) bool {
-	return v.Final || v.Settled() && !slices.ContainsFunc(n.Members, func(m members.Member) bool {
-		return !m.IsOffline() && v.Of(m.Address).Stance == agreement.Pending
-	})
-}
-
-// weakest returns the lowest safety margin of the verdicts, or nil if there are none. Halted pairs count only if all
-// pairs are halted.
-func (n *Network) weakest(verdicts []*agreement.Verdict) *Margin {
-	if len(verdicts) == 0 {
-		return nil
-	}
-	worst, others := weakestPair(n, verdicts, comingRounds)
-	weakest := assess(n, worst)
-	if others > 0 && weakest.Excluded > 0 {
-		weakest.Text += ", and the same goes for " + global.Plural(others, "other pair")
-	}
-	return &weakest
 }
 
 // Tally describes the weakest pair of one round.
@@ -99,116 +148,8 @@ type Tally struct {
 // TallyOf returns the margin that one round had. Unlike Network.Margin, it counts the members that may not take part in the
 // coming rounds, so it doesn't depend on their first status heartbeats. verdicts must not be empty.
 func (n *Network) TallyOf(verdicts []*agreement.Verdict) Tally {
-	v, _ := weakestPair(n, verdicts, thisRound)
-	count := countHeads(n, v, thisRound)
-	return Tally{Verdict: v, Asked: count.total, Agreeing: count.working, Failures: count.failures(n, v)}
-}
-
-// weakestPair returns the first verdict with the lowest margin, and how many others have the same margin.
-func weakestPair(n *Network, verdicts []*agreement.Verdict, s scope) (worst *agreement.Verdict, others int) {
-	verdicts = withoutHalted(verdicts)
-	var count headcount
-	var lowest int
-	for i, v := range verdicts {
-		if i == 0 || !isAlike(v, verdicts[i-1]) {
-			count = countHeads(n, v, s)
-		}
-		if failures := count.failures(n, v); i == 0 || failures < lowest {
-			worst, lowest, others = v, failures, 0
-		} else if failures == lowest {
-			others++
-		}
-	}
-	return worst, others
-}
-
-// withoutHalted returns the verdicts of the pairs that aren't halted, or all of them if every pair is.
-func withoutHalted(verdicts []*agreement.Verdict) []*agreement.Verdict {
-	active := slices.DeleteFunc(slices.Clone(verdicts), func(v *agreement.Verdict) bool { return v.Halted })
-	if len(active) == 0 {
-		return verdicts
-	}
-	return active
-}
-
-// isAlike reports whether two pairs fared the same. Most do, so skipping them saves most of the work.
-func isAlike(a, b *agreement.Verdict) bool {
-	isUnanimous := a.IsUnanimous() && b.IsUnanimous()
-	return a.Attempt == b.Attempt && a.Settled() && b.Settled() && (isUnanimous || a.HasSameStances(b))
-}
-
-// assess returns one pair's safety margin, with a description.
-func assess(n *Network, v *agreement.Verdict) Margin {
-	quorum := n.Roster.Quorum
-	isConclusive := n.IsConclusive(v) && !v.Halted
-	verb, basis := "agree on "+string(v.Pair), "as of round "+input.FormatClock(v.Round.Start())
-	switch {
-	case v.Halted:
-		verb, basis = "are available", string(v.Pair)+" is halted"
-	case !isConclusive:
-		verb, basis = "are available", "not all prices compared yet"
-	case missesSignatures(v):
-		verb = "signed " + string(v.Pair)
-	}
-
-	count := countHeads(n, v, comingRounds)
-	failures := count.failures(n, v)
-	var details []string
-	if v.IsTie() {
-		details = []string{v.DescribeTie(n.Names)}
-	}
-	text := fmt.Sprintf("only %d of the required %d members %s", count.working, quorum, verb)
-	if failures >= 0 {
-		text = "the network can tolerate " + global.Plural(failures, "more failure")
-		details = append(details, fmt.Sprintf("%d %s, %d required, %s", count.working, verb, quorum, basis))
-	}
-	if hubs := hubNames(n); failures > 0 && len(hubs) > 0 {
-		text += ", unless " + strings.Join(hubs, " or ") + " fails"
-	}
-	if len(count.faulty) > 0 {
-		details = append(details, describeExclusions(n, count.faulty))
-	}
-	if failures >= 0 {
-		details = append(details, reservations(n, v, &count)...)
-	} else if isConclusive {
-		details = append(details, basis)
-	}
-	if len(details) > 0 {
-		text += " (" + strings.Join(details, "; ") + ")"
-	}
-	return Margin{Failures: failures, Text: text, Pair: v.Pair, Excluded: count.total - count.counted()}
-}
-
-// reservations explains why a margin is lower than the number of working members suggests.
-func reservations(n *Network, v *agreement.Verdict, count *headcount) (texts []string) {
-	if len(count.doubtful) > 0 {
-		texts = append(texts, fmt.Sprintf("but %d may miss the next round: %s",
-			len(count.doubtful), describeExclusions(n, count.doubtful)))
-	}
-	if n.changeCost > 0 {
-		texts = append(texts, fmt.Sprintf("the roster change at %s takes away %s",
-			input.FormatClock(n.Roster.Next.Round.Time), global.Plural(n.changeCost, "spare member")))
-	}
-	if count.failures(n, v) < count.spare(n) {
-		texts = append(texts, fmt.Sprintf("after a further failure, too few prices may be within %s of the median",
-			global.Percent(count.narrowestLimit(n, v), -1)))
-	}
-	return texts
-}
-
-func describeExclusions(n *Network, excluded []exclusion) string {
-	var texts []string
-	for _, e := range excluded {
-		texts = append(texts, n.Names.Label(e.member.Address)+" "+e.reason)
-	}
-	return Named(texts, ", ")
-}
-
-func hubNames(n *Network) (names []string) {
-	for _, p := range n.Problems {
-		if p.Kind == Hub {
-			names = append(names, n.Names.Label(p.Members[0]))
-		}
-	}
-	return names
+	withoutDoubts := *n
+	withoutDoubts.Doubts = nil
+	c := weakest(withoutDoubts.countHeads(verdicts))
+	return Tally{Verdict: c.verdict, Asked: c.asked(), Agreeing: c.working, Failures: c.failures}
 }

@@ -28,8 +28,9 @@ const (
 
 // network returns member a's view of a 3-of-4 network. offline lists members, as in "cd". Rounds are oldest first,
 // and separate their pairs' outcomes with commas.
-func network(offline string, rounds ...string) members.Network {
-	n := members.Network{Interval: time.Minute, Self: signing.Address{'a'}, Names: roster.Names{}, Roster: members.RosterStatus{Quorum: 3}}
+func network(offline string, rounds ...string) health.Network {
+	var n health.Network
+	n.Network = members.Network{Interval: time.Minute, Self: signing.Address{'a'}, Names: roster.Names{}, Roster: members.RosterStatus{Quorum: 3}}
 	policy := consensus.Policy{Interval: time.Minute, Quorum: 3, MaxDeviation: 10_000}
 	for _, name := range []byte("abcd") {
 		address := signing.Address{name}
@@ -52,13 +53,13 @@ func network(offline string, rounds ...string) members.Network {
 }
 
 // judged returns the judgment of a node that has just started.
-func judged(n members.Network) *health.Network {
+func judged(n health.Network) *health.Network {
 	return &health.Judge(snapshotOf(n), nil).Network
 }
 
-func snapshotOf(n members.Network) health.Snapshot {
+func snapshotOf(n health.Network) health.Snapshot {
 	s := healthyNode().Snapshot
-	s.Network = n
+	s.Network, s.Verdicts = n.Network, n.Verdicts
 	return s
 }
 
@@ -95,7 +96,7 @@ func TestMarginCountsOnlineMembersThatAgree(t *testing.T) {
 	t.Parallel()
 	const stopped = "100 100 0 0"
 	for name, test := range map[string]struct {
-		n        members.Network
+		n        health.Network
 		failures int
 		text     string
 	}{
@@ -169,7 +170,7 @@ func TestMarginRecoversAtOnceUnlessAFaultRecurs(t *testing.T) {
 	restarted := network("", absent, healthy, absent, healthy, absent, healthy)
 	restarted.Members[3].Started = restarted.Time
 	for name, test := range map[string]struct {
-		n    members.Network
+		n    health.Network
 		want int
 	}{
 		"one outage":     {network("", absent, absent, absent, healthy), 1},
@@ -218,7 +219,7 @@ func TestOnlyPersistentFaultsAreReported(t *testing.T) {
 	t.Parallel()
 	const own = "105 100 100 100 signed"
 	for name, test := range map[string]struct {
-		n       members.Network
+		n       health.Network
 		problem string
 		own     int // pairs
 	}{

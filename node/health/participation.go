@@ -52,3 +52,9 @@ func countRound(p *members.Participation, member signing.Address, verdicts []*ag
 	p.Observed += count(func(vote agreement.Vote) bool { return !vote.Price.IsZero() })
 	p.Outliers += count(agreement.Vote.IsOutlier)
 }
+
+// isAlike reports whether two pairs fared the same. Most do, so skipping them saves most of the work.
+func isAlike(a, b *agreement.Verdict) bool {
+	isUnanimous := a.IsUnanimous() && b.IsUnanimous()
+	return a.Attempt == b.Attempt && a.Settled() && b.Settled() && (isUnanimous || a.HasSameStances(b))
+}

@@ -44,12 +44,8 @@ func hubsOf(n *Network) (hubs memberSet) {
 	}
 	links := linksOf(n)
 	checked := map[memberSet]bool{}
-	verdicts := withoutHalted(n.Current())
-	for k, v := range verdicts {
-		if k > 0 && isAlike(v, verdicts[k-1]) {
-			continue
-		}
-		dependable := setOf(countHeads(n, v, comingRounds).dependable...)
+	for _, c := range n.counts {
+		dependable := setOf(c.counted...)
 		if checked[dependable] {
 			continue
 		}

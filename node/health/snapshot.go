@@ -7,6 +7,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
@@ -28,6 +29,7 @@ type Snapshot struct {
 	// Network is this node's view of the members. A bootstrap node's checks use only its Foreign peers.
 	Network members.Network
 
+	Verdicts   [][]agreement.Verdict          // History.Verdicts
 	LastRounds map[price.Pair]consensus.Round // History.LastRounds
 	Halts      []history.Halt                 // History.Halts
 	Overdue    []history.Overdue              // History.Overdue

@@ -16,11 +16,9 @@ func (r *Report) isStarting(problems [][]Check) bool {
 	if !r.isRecent(r.Started) || slices.ContainsFunc(slices.Concat(problems...), r.showsFault) {
 		return false
 	}
-	n := &r.Network
-	for _, v := range n.Current() {
-		for i := range n.Members {
-			m := &n.Members[i]
-			if standing, _ := n.standingOf(m, v, comingRounds); standing != dependable && !r.isArriving(m, v) {
+	for _, c := range r.Network.counts {
+		for _, e := range slices.Concat(c.faulty, c.doubtful) {
+			if !r.isArriving(e.member, c.verdict) {
 				return false
 			}
 		}

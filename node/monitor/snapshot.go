@@ -78,7 +78,7 @@ type Node struct {
 func (n *Node) Complete(s *health.Snapshot) {
 	s.Peers = len(n.Link.TopicPeers())
 	s.Excused = n.excusedRound()
-	s.Network.Verdicts = n.History.Verdicts(n.Engine.Attempts(), s.Now)
+	s.Verdicts = n.History.Verdicts(n.Engine.Attempts(), s.Now)
 	s.LastRounds, s.Halts, s.Overdue = n.History.LastRounds(), n.History.Halts(), n.History.Overdue(s.Now)
 	s.Own = n.History.Own()
 	s.Source, s.Sources, s.Thin = n.Fetches.result(), n.History.Sources(), n.History.Thin()

@@ -50,13 +50,13 @@ func (f *fake) Recorded() bool           { return f.recorded }
 func (f *fake) Report() *health.Report {
 	n := f.network.Network
 	n.Members, n.Roster.Quorum = slices.Clone(n.Members), f.policy.Quorum
+	s := health.Snapshot{Now: n.Time.Time, Policy: f.policy, Self: n.Self, Network: n}
 	for _, r := range slices.Backward(f.judged(16)) {
 		e := agreement.Evidence{Complete: true}
 		e.Round = r.Round
 		others := agreement.Judge(&f.policy, &e, f.unobserved)
-		n.Verdicts = append(n.Verdicts, append([]agreement.Verdict{*r.Prices[0].Verdict}, others...))
+		s.Verdicts = append(s.Verdicts, append([]agreement.Verdict{*r.Prices[0].Verdict}, others...))
 	}
-	s := health.Snapshot{Now: n.Time.Time, Policy: f.policy, Self: n.Self, Network: n}
 	for _, pair := range f.policy.Pairs {
 		switch l := f.latest[pair]; {
 		case l.Halted:

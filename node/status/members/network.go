@@ -9,7 +9,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/node/status/agreement"
 )
 
 // maxStrangers limits the foreign peers listed in an open network, where anyone can connect with any number of keys.
@@ -26,13 +25,12 @@ type Network struct {
 	// Names has the display name of every named address in the roster, including former and future members.
 	Names roster.Names `json:"names,omitempty"`
 
-	Interval   time.Duration         `json:"-"` // Members.Interval
-	Own        *Member               `json:"-"` // this node, even if it is no member; nil until its first heartbeat
-	Joining    []Member              `json:"-"` // those of Roster.Next
-	Foreign    []Foreign             `json:"-"` // by address
-	Duplicates []Duplicate           `json:"-"` // by address
-	Conflicts  []RosterConflict      `json:"-"` // by address
-	Verdicts   [][]agreement.Verdict `json:"-"` // History.Verdicts, which the caller adds
+	Interval   time.Duration    `json:"-"` // Members.Interval
+	Own        *Member          `json:"-"` // this node, even if it is no member; nil until its first heartbeat
+	Joining    []Member         `json:"-"` // those of Roster.Next
+	Foreign    []Foreign        `json:"-"` // by address
+	Duplicates []Duplicate      `json:"-"` // by address
+	Conflicts  []RosterConflict `json:"-"` // by address
 }
 
 // Expiry returns how long a status heartbeat keeps its member alive.

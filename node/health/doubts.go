@@ -2,28 +2,34 @@ package health
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // A price in the last round shows what a member did. This file looks for reasons why it may not take part in the coming
-// rounds. standingOf decides whether the member counts.
+// rounds, and so doesn't count toward the safety margin.
 
 // signingSettings decide which messages a node sends and accepts. The tolerances aren't listed, because whether they
-// matter depends on the prices: see Member.AgreementLimit.
+// matter depends on the prices: see doubtAboutPrice.
 var signingSettings = []string{"GP_SIGNERS", "GP_MINIMUMSIGNERCOUNT", "GP_PAIRS", "GP_FETCHPRICEINTERVAL", "GP_CLOCKSKEW"}
 
-// addDoubts sets n.Doubts, n.Mismatched, and the cost of a roster change within the horizon.
+// addDoubts sets n.Doubts, n.Mismatched, n.narrowest, and the cost of a roster change within the horizon.
 func (n *Network) addDoubts(f *finder, suspects [][]*agreement.Verdict) {
-	n.Doubts = map[signing.Address]string{}
+	n.Doubts, n.narrowest = map[signing.Address]string{}, math.MaxUint64
 	for i := range n.Members {
 		m := &n.Members[i]
 		if doubt := cmp.Or(f.doubtAbout(m), f.doubtAboutPeers(m), doubtAboutRecord(m, suspects)); doubt != "" {
 			n.Doubts[m.Address] = doubt
+		} else if m.AgreementLimit > 0 {
+			n.narrowest = min(n.narrowest, m.AgreementLimit)
 		}
 		if m.Alive && doubtAboutSetup(m) != "" {
 			n.Mismatched++
@@ -110,4 +116,25 @@ func countOutages(m *members.Member, verdicts []*agreement.Verdict) (outages int
 		inOutage = failed
 	}
 	return outages
+}
+
+// possibleMedians returns the prices that can become a pair's median if up to spare members fail, lowest first.
+func possibleMedians(v *agreement.Verdict, spare int) []price.Price {
+	if spare <= 0 || v.Priced < v.Quorum {
+		return nil
+	}
+	prices := v.Prices()
+	lowest := max(0, len(prices)-spare-1) / 2 // the median if the members with the highest prices fail
+	return prices[lowest:min(lowest+spare+1, len(prices))]
+}
+
+// doubtAboutPrice doubts a member if a failure could move the median away from it. For example, 99.1, 100, 100.9 and
+// 100.9 are all within 1% of their median. Without the 100, the median is 100.9, and the 99.1 no longer agrees.
+func (n *Network) doubtAboutPrice(m *members.Member, v *agreement.Verdict, medians []price.Price) string {
+	observed, limit := v.Of(m.Address).Price, min(v.Limit, n.narrowest)
+	if len(medians) == 0 || observed.IsZero() ||
+		medians[0].Within(observed, limit) && medians[len(medians)-1].Within(observed, limit) {
+		return ""
+	}
+	return fmt.Sprintf("may not stay within %s of the median after a failure", global.Percent(limit, -1))
 }
