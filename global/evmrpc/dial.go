@@ -65,7 +65,7 @@ func (e *endpoint) CallContext(ctx context.Context, result any, method string, p
 		}
 		defer response.Body.Close()
 		e.holds.note(method, response)
-		content, err := io.ReadAll(response.Body)
+		content, err := io.ReadAll(http.MaxBytesReader(nil, response.Body, maxResponse))
 		return response.StatusCode, content, err
 	}).CallContext(ctx, result, method, params...)
 }
@@ -78,18 +78,5 @@ func newHTTPClient(timeout time.Duration, hasSecret bool) *http.Client {
 		own.MaxIdleConnsPerHost = maxIdleConnections
 		next = transport.Renewing(transport.Guard(own, hasSecret), connectionLifetime)
 	}
-	return &http.Client{Timeout: timeout, Transport: boundedTransport{next}}
-}
-
-// boundedTransport limits response bodies to maxResponse.
-type boundedTransport struct{ next http.RoundTripper }
-
-// RoundTrip implements http.RoundTripper.
-func (t boundedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	response, err := t.next.RoundTrip(request)
-	if err != nil {
-		return nil, err
-	}
-	response.Body = http.MaxBytesReader(nil, response.Body, maxResponse)
-	return response, nil
+	return &http.Client{Timeout: timeout, Transport: next}
 }

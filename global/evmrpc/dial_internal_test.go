@@ -2,7 +2,6 @@ package evmrpc
 
 import (
 	"errors"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -17,18 +16,13 @@ func TestRPCResponseSizeIsLimited(t *testing.T) {
 		_, _ = w.Write(make([]byte, maxResponse+1))
 	}))
 	defer server.Close()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL, nil)
+	connection, err := Dial(server.URL, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	response, err := newHTTPClient(0, false).Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	read, err := io.Copy(io.Discard, response.Body)
-	if _, tooLong := errors.AsType[*http.MaxBytesError](err); !tooLong || read != maxResponse {
-		t.Errorf("read %d bytes, error = %v, want %d bytes and a MaxBytesError", read, err, maxResponse)
+	err = connection.CallContext(t.Context(), new(string), "eth_chainId")
+	if tooLong, ok := errors.AsType[*http.MaxBytesError](err); !ok || tooLong.Limit != maxResponse {
+		t.Errorf("error = %v, want a MaxBytesError after %d bytes", err, maxResponse)
 	}
 }
 
