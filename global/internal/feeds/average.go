@@ -19,13 +19,11 @@ const (
 	robustRounds = 4
 )
 
-// Averages returns those of the pairs that are averages, or nil if there are none.
-func (f *File) Averages(pairs []price.Pair) (averages map[price.Pair]price.Average) {
+// Averages returns those of the pairs that are averages.
+func (f *File) Averages(pairs []price.Pair) map[price.Pair]price.Average {
+	averages := map[price.Pair]price.Average{}
 	for _, pair := range pairs {
 		if entry, _ := f.entry(pair); entry.IsAverage() {
-			if averages == nil {
-				averages = map[price.Pair]price.Average{}
-			}
 			averages[pair] = entry.average
 		}
 	}
