@@ -62,8 +62,8 @@ func (p *parser) parseAverage(v value, keys map[string]value, pair price.Pair) p
 		}
 	}
 	average := price.Average{
-		Of:     scalar(&p.document, keys["average"], input.Pair),
-		Window: scalar(&p.document, keys["window"], p.parseAverageWindow),
+		Of:     scalar(p, keys["average"], input.Pair),
+		Window: scalar(p, keys["window"], p.parseAverageWindow),
 	}
 	if average.Of != "" && pair != "" && average.Of.Quote() != pair.Quote() {
 		p.failf(keys["average"], "an average isn't converted: name it %s-%s, or average a pair that is quoted in %s",

@@ -12,16 +12,15 @@ var limitKeys = []string{"min", "max", "cap", "cap_growth", "cap_from"}
 
 // parseCap parses the cap of the source or pair v, which has the given bounds.
 func (p *parser) parseCap(v value, keys map[string]value, bounds price.Bounds) price.Cap {
-	d := &p.document
 	if keys["cap_growth"].isSet() || keys["cap_from"].isSet() {
 		p.require(v, keys, "cap", "1.2")
 		p.require(v, keys, "cap_growth", "9%")
 		p.require(v, keys, "cap_from", "2027-01-01")
 	}
 	c := price.Cap{
-		Initial: scalar(d, keys["cap"], input.Price),
-		Growth:  scalar(d, keys["cap_growth"], ParsePPM),
-		From:    scalar(d, keys["cap_from"], parseCapFrom),
+		Initial: scalar(p, keys["cap"], input.Price),
+		Growth:  scalar(p, keys["cap_growth"], ParsePPM),
+		From:    scalar(p, keys["cap_from"], parseCapFrom),
 	}
 	switch {
 	case c.Initial.IsZero():

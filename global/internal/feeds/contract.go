@@ -32,7 +32,7 @@ func (p *parser) parseContract(v value, keys map[string]value) *Contract {
 	if !keys["exponent"].isSet() {
 		p.require(v, keys, "decimals", "18")
 	}
-	return &Contract{Address: scalar(&p.document, keys["contract"], parseAddress), Calldata: p.encodeCall(keys["call"], keys["args"])}
+	return &Contract{Address: scalar(p, keys["contract"], parseAddress), Calldata: p.encodeCall(keys["call"], keys["args"])}
 }
 
 // parseChain parses the keys that contracts and pools share, and returns the chain's ID.
@@ -40,7 +40,7 @@ func (p *parser) parseChain(v value, keys map[string]value) uint64 {
 	p.require(v, keys, "rpc", "${ETH_RPC}")
 	p.require(v, keys, "chain_id", "1")
 	parseID := func(text string) (int, error) { return input.Int(text, 1, math.MaxInt) }
-	return uint64(scalar(&p.document, keys["chain_id"], parseID))
+	return uint64(scalar(p, keys["chain_id"], parseID))
 }
 
 var wordPath = regexp.MustCompile(`^\$\[(0|[1-9]\d{0,3})\]$`)
@@ -80,7 +80,7 @@ func parseSignature(text string) ([]string, error) {
 
 // encodeCall returns the calldata, given a signature and its list of arguments.
 func (p *parser) encodeCall(call, args value) (calldata []byte) {
-	parts := scalar(&p.document, call, parseSignature)
+	parts := scalar(p, call, parseSignature)
 	items := p.items(args, "[1e18]")
 	if parts == nil || (args.isSet() && items == nil) {
 		return nil
@@ -93,7 +93,7 @@ func (p *parser) encodeCall(call, args value) (calldata []byte) {
 	}
 	calldata = crypto.Keccak256([]byte(parts[0]))[:4]
 	for i, item := range items {
-		word := scalar(&p.document, item, func(text string) ([]byte, error) { return encodeArgument(types[i], text) })
+		word := scalar(p, item, func(text string) ([]byte, error) { return encodeArgument(types[i], text) })
 		calldata = append(calldata, common.LeftPadBytes(word, WordSize)...)
 	}
 	return calldata

@@ -38,12 +38,13 @@ type Settings struct {
 	Spellings map[string]map[string]string
 }
 
-// parser builds a File.
+// parser builds a File from YAML nodes and collects the problems. An invalid value is read as zero.
 type parser struct {
-	document
 	Settings
-	file    *File
-	secrets *secrets
+	problems []Problem
+	warnings []Problem // these leave the file valid
+	file     *File
+	secrets  *secrets
 	// Where each source and pair is defined, and where a pair lists its sources.
 	sourceAt map[string]value
 	entryAt  map[price.Pair]value
@@ -117,12 +118,11 @@ func (p *parser) addEntry(v value) {
 	if err != nil {
 		p.failf(v, "%v", err)
 	}
-	d := &p.document
 	keys := p.fields(v, entryKeys...)
 	feed := Feed{
-		Tolerance: scalar(d, keys["tolerance"], p.parseTolerance),
+		Tolerance: scalar(p, keys["tolerance"], p.parseTolerance),
 		Bounds:    p.parseBounds(keys),
-		threshold: scalar(d, keys["threshold"], p.parseThreshold),
+		threshold: scalar(p, keys["threshold"], p.parseThreshold),
 	}
 	feed.Cap = p.parseCap(v, keys, feed.Bounds)
 	if keys["average"].isSet() || keys["window"].isSet() {
@@ -139,8 +139,7 @@ func (p *parser) addEntry(v value) {
 
 // parseSources parses the keys of an entry that choose its sources and combine their prices.
 func (p *parser) parseSources(keys map[string]value, pair price.Pair, feed *Feed) {
-	d := &p.document
-	feed.Sources, feed.Rule = slices.Clone(p.Defaults.Sources), scalar(d, keys["rule"], ParseRule)
+	feed.Sources, feed.Rule = slices.Clone(p.Defaults.Sources), scalar(p, keys["rule"], ParseRule)
 	if feed.Tolerance > 0 {
 		if feed.Rule == First {
 			p.failf(keys["tolerance"], "it applies only to the median rule: remove it, or change the rule")
@@ -153,7 +152,7 @@ func (p *parser) parseSources(keys map[string]value, pair price.Pair, feed *Feed
 			p.failf(keys["tolerance"], "it needs at least %d sources: add more, or remove it", MinTolerant)
 		}
 	}
-	feed.Minimum = cmp.Or(scalar(d, keys["min_sources"], func(text string) (int, error) {
+	feed.Minimum = cmp.Or(scalar(p, keys["min_sources"], func(text string) (int, error) {
 		n, err := input.Int(text, 1, MaxRefs)
 		if count := len(feed.Sources); err == nil && count > 0 && n > count {
 			err = fmt.Errorf("want at most %d, the number of sources", count)
@@ -165,8 +164,8 @@ func (p *parser) parseSources(keys map[string]value, pair price.Pair, feed *Feed
 
 func (p *parser) parseBounds(keys map[string]value) price.Bounds {
 	b := price.Bounds{
-		Min: scalar(&p.document, keys["min"], input.Price),
-		Max: scalar(&p.document, keys["max"], input.Price),
+		Min: scalar(p, keys["min"], input.Price),
+		Max: scalar(p, keys["max"], input.Price),
 	}
 	if !b.Max.IsZero() && b.Min.Compare(b.Max) > 0 {
 		p.failf(keys["max"], "want at least %s, the value of min", b.Min)
@@ -210,7 +209,7 @@ func ParsePPM(text string) (uint64, error) {
 // parseRefs parses a pair's list of sources. It leaves an empty Ref in place of an invalid item.
 func (p *parser) parseRefs(v value, pair price.Pair) (refs []Ref) {
 	for i, item := range p.items(v, "[kraken, binance:USDT]") {
-		refs = append(refs, scalar(&p.document, item, func(text string) (Ref, error) {
+		refs = append(refs, scalar(p, item, func(text string) (Ref, error) {
 			ref, err := ParseRef(text)
 			if err != nil {
 				return ref, fmt.Errorf("item %d: %w", i+1, err)

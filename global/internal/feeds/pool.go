@@ -28,13 +28,12 @@ func (p *parser) parsePool(v value, keys map[string]value, pair price.Pair) *poo
 	if !keys["min_depth"].isSet() {
 		p.failf(v, "missing key min_depth: add 'min_depth: 1 %s', then run doctor to see the pool's depth, and choose a value", pair.Base())
 	}
-	d := &p.document
 	parsed := &pool.Pool{
-		Address: scalar(d, keys["pool"], parsePoolAddress),
+		Address: scalar(p, keys["pool"], parsePoolAddress),
 		Pair:    pair,
-		Window:  cmp.Or(scalar(d, keys["window"], parseWindow), defaultWindow),
+		Window:  cmp.Or(scalar(p, keys["window"], parseWindow), defaultWindow),
 	}
-	parsed.MinDepth = scalar(d, keys["min_depth"], func(text string) (price.Price, error) {
+	parsed.MinDepth = scalar(p, keys["min_depth"], func(text string) (price.Price, error) {
 		text, parsed.IsDepthInBase = strings.CutSuffix(strings.ToUpper(text), " "+pair.Base())
 		return input.Price(strings.TrimSuffix(text, " "+pair.Quote()))
 	})
@@ -67,7 +66,7 @@ func (p *parser) parseTokens(v value, pair price.Pair) (base, quote common.Addre
 		p.failf(v, "%s", want)
 		return base, quote
 	}
-	return scalar(&p.document, members[i], parseAddress), scalar(&p.document, members[k], parseAddress)
+	return scalar(p, members[i], parseAddress), scalar(p, members[k], parseAddress)
 }
 
 func parseWindow(text string) (time.Duration, error) {

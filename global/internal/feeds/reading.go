@@ -36,7 +36,6 @@ type Condition struct {
 
 // parseReading parses the keys that APIs and contracts share. path validates a path for the kind.
 func (p *parser) parseReading(v value, keys map[string]value, path func(string) (string, error)) Reading {
-	d := &p.document
 	switch hasBook := keys["bid"].isSet() || keys["ask"].isSet(); {
 	case hasBook && keys["price"].isSet():
 		p.failf(keys["price"], "set either price, or bid and ask")
@@ -51,15 +50,15 @@ func (p *parser) parseReading(v value, keys map[string]value, path func(string) 
 		p.require(v, keys, "time", "$.updated_at")
 	}
 	r := Reading{
-		Bid:      cmp.Or(scalar(d, keys["price"], path), scalar(d, keys["bid"], path)),
-		Ask:      scalar(d, keys["ask"], path),
-		Time:     scalar(d, keys["time"], path),
-		Zone:     scalar(d, keys["timezone"], parseZone),
-		Exponent: -scalar(d, keys["decimals"], func(text string) (int, error) { return input.Int(text, 0, MaxExponent) }),
-		Invert:   scalar(d, keys["invert"], input.Bool),
-		HaltIf:   scalar(d, keys["halt_if"], func(text string) (Condition, error) { return parseCondition(text, path) }),
+		Bid:      cmp.Or(scalar(p, keys["price"], path), scalar(p, keys["bid"], path)),
+		Ask:      scalar(p, keys["ask"], path),
+		Time:     scalar(p, keys["time"], path),
+		Zone:     scalar(p, keys["timezone"], parseZone),
+		Exponent: -scalar(p, keys["decimals"], func(text string) (int, error) { return input.Int(text, 0, MaxExponent) }),
+		Invert:   scalar(p, keys["invert"], input.Bool),
+		HaltIf:   scalar(p, keys["halt_if"], func(text string) (Condition, error) { return parseCondition(text, path) }),
 	}
-	r.ExponentPath = scalar(d, keys["exponent"], func(text string) (_ string, err error) {
+	r.ExponentPath = scalar(p, keys["exponent"], func(text string) (_ string, err error) {
 		if strings.HasPrefix(text, "$") {
 			return path(text)
 		}

@@ -79,7 +79,7 @@ func (f *File) Hosts() map[string][]string {
 func (p *parser) parseRequest(kind sourceKind, address, headers, body value) Request {
 	e := &expansion{secrets: p.secrets}
 	template := func(v value, expand func(string) (string, error)) string {
-		return scalar(&p.document, v, func(text string) (string, error) {
+		return scalar(p, v, func(text string) (string, error) {
 			_, err := expand(text)
 			return text, err
 		})

@@ -93,7 +93,7 @@ func (p *parser) addSource(v value) {
 		kind:     kind,
 		template: p.parseRequest(kind, cmp.Or(keys["url"], keys["rpc"]), keys["headers"], keys["body"]),
 		secrets:  p.secrets,
-		Pair:     scalar(&p.document, keys["pair"], input.Pair),
+		Pair:     scalar(p, keys["pair"], input.Pair),
 		Bounds:   p.parseBounds(keys),
 	}
 	s.Cap = p.parseCap(v, keys, s.Bounds)
@@ -124,7 +124,7 @@ func (p *parser) addExchange(v value, name string) {
 		p.failf(v, "there already is a source with this name: choose another, or set only the exchange's max_age")
 		return
 	}
-	p.file.maxAges[name] = scalar(&p.document, keys[0], parseDuration)
+	p.file.maxAges[name] = scalar(p, keys[0], parseDuration)
 }
 
 const (
@@ -135,11 +135,10 @@ const (
 )
 
 func (p *parser) parseDurations(keys map[string]value, s *Source) {
-	d := &p.document
-	s.Refresh = scalar(d, keys["refresh"], parseDuration)
+	s.Refresh = scalar(p, keys["refresh"], parseDuration)
 	// A metered API may update as rarely as it is queried, so a price can be a period old when it arrives.
-	s.MaxAge = cmp.Or(scalar(d, keys["max_age"], parseDuration), 2*s.Refresh+defaultMaxAge)
-	s.MaxHalt = cmp.Or(scalar(d, keys["max_halt"], parseDuration), defaultMaxHalt)
+	s.MaxAge = cmp.Or(scalar(p, keys["max_age"], parseDuration), 2*s.Refresh+defaultMaxAge)
+	s.MaxHalt = cmp.Or(scalar(p, keys["max_halt"], parseDuration), defaultMaxHalt)
 	if s.MaxAge < s.Refresh {
 		p.failf(keys["max_age"], "a price would expire before the next refresh: want at least %s", keys["refresh"].node.Value)
 	}

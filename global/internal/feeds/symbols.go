@@ -34,7 +34,7 @@ func (p *parser) parseSymbols(v value, pair price.Pair, refs []Ref) {
 		if p.isExchange(refs[i].Name) {
 			check = checkExchangeSymbol
 		}
-		scalar(&p.document, m, func(text string) (string, error) {
+		scalar(p, m, func(text string) (string, error) {
 			for _, symbol := range strings.SplitN(text, "/", 2) {
 				if err := check(symbol); err != nil {
 					return "", err

@@ -42,18 +42,12 @@ func (v value) isSet() bool { return v.node != nil }
 
 func (v value) isMapping() bool { return v.isSet() && v.node.Kind == yaml.MappingNode }
 
-// document reads YAML nodes and collects the problems. An invalid value is read as zero.
-type document struct {
-	problems []Problem
-	warnings []Problem // these leave the file valid
+func (p *parser) failf(v value, format string, args ...any) {
+	p.problems = addProblem(p.problems, v, fmt.Sprintf(format, args...))
 }
 
-func (d *document) failf(v value, format string, args ...any) {
-	d.problems = addProblem(d.problems, v, fmt.Sprintf(format, args...))
-}
-
-func (d *document) warnf(v value, format string, args ...any) {
-	d.warnings = addProblem(d.warnings, v, fmt.Sprintf(format, args...))
+func (p *parser) warnf(v value, format string, args ...any) {
+	p.warnings = addProblem(p.warnings, v, fmt.Sprintf(format, args...))
 }
 
 func addProblem(problems []Problem, v value, text string) []Problem {
@@ -68,21 +62,21 @@ func addProblem(problems []Problem, v value, text string) []Problem {
 var syntaxReason = regexp.MustCompile(`^(?:yaml: )?(?:line \d+: )?(.*?)(?: '[^']{2,}'.*)?(?:\n|$)`)
 
 // root returns the top-level node, which is unset if the syntax is invalid.
-func (d *document) root(text string) value {
+func (p *parser) root(text string) value {
 	if !utf8.ValidString(text) { // saved as "ANSI" on Windows
 		text, _ = charmap.Windows1252.NewDecoder().String(text) // never fails
 	}
 	documents, err := decode(text)
 	switch {
 	case err != nil:
-		d.failf(value{line: lineOfError(text, err)}, "invalid YAML (%s): align the keys with spaces, not tabs, "+
+		p.failf(value{line: lineOfError(text, err)}, "invalid YAML (%s): align the keys with spaces, not tabs, "+
 			"and quote values that contain punctuation", syntaxReason.FindStringSubmatch(err.Error())[1])
 		return value{}
 	case len(documents) == 0:
-		d.failf(value{}, "the file is empty: add a pairs section, or don't pass the file")
+		p.failf(value{}, "the file is empty: add a pairs section, or don't pass the file")
 		return value{}
 	case len(documents) > 1:
-		d.failf(value{line: documents[1].Line}, "a second YAML document starts here: remove the ---")
+		p.failf(value{line: documents[1].Line}, "a second YAML document starts here: remove the ---")
 	}
 	return value{node: documents[0].Content[0], line: documents[0].Content[0].Line}
 }
@@ -124,17 +118,17 @@ var plainKey = regexp.MustCompile(`^[\w./-]{1,32}$`)
 
 // members returns the members of a mapping in file order, followed by those that it inherits with "<<". The
 // first occurrence of a key wins. A mapping may have limit keys of its own, and inherit as many again.
-func (d *document) members(v value, limit int) (members []value) {
+func (p *parser) members(v value, limit int) (members []value) {
 	seen := map[string]bool{}
 	for pending, merged := []value{v}, 0; len(pending) > 0; merged++ {
-		own := d.ownMembers(pending[0], limit)
+		own := p.ownMembers(pending[0], limit)
 		pending = pending[1:]
 		for _, m := range own {
 			if m.name == "<<" {
 				m.key = v.key
 				parents := []value{m}
 				if m.node.Kind == yaml.SequenceNode {
-					parents = d.items(m, "<<: [*first, *second]")
+					parents = p.items(m, "<<: [*first, *second]")
 				}
 				pending = append(parents, pending...)
 			} else if !seen[m.name] {
@@ -143,22 +137,22 @@ func (d *document) members(v value, limit int) (members []value) {
 			}
 		}
 		if merged > maxItems || len(members) > 2*limit {
-			d.failf(v, "<< forms a cycle or inherits too much: want at most %d mappings and %d keys", maxItems, limit)
+			p.failf(v, "<< forms a cycle or inherits too much: want at most %d mappings and %d keys", maxItems, limit)
 			return nil
 		}
 	}
 	return members
 }
 
-func (d *document) ownMembers(v value, limit int) (members []value) {
+func (p *parser) ownMembers(v value, limit int) (members []value) {
 	switch {
-	case !v.isSet() || v.node.Tag == "!!null" || len(d.problems) == maxProblems:
+	case !v.isSet() || v.node.Tag == "!!null" || len(p.problems) == maxProblems:
 		return nil
 	case v.node.Kind != yaml.MappingNode:
-		d.failf(v, "want indented lines of the form 'key: value', with a space after the colon")
+		p.failf(v, "want indented lines of the form 'key: value', with a space after the colon")
 		return nil
 	case len(v.node.Content) > 2*limit:
-		d.failf(v, "too many keys: want at most %d", limit)
+		p.failf(v, "too many keys: want at most %d", limit)
 		return nil
 	}
 	lines := map[string]int{}
@@ -169,7 +163,7 @@ func (d *document) ownMembers(v value, limit int) (members []value) {
 		}
 		m := value{followAlias(pair[1]), pair[0].Line, strings.TrimPrefix(v.key+"."+shown, "."), name}
 		if first, repeated := lines[name]; repeated {
-			d.failf(m, "already set on line %d: remove one of the two", first)
+			p.failf(m, "already set on line %d: remove one of the two", first)
 			continue
 		}
 		lines[name] = m.line
@@ -179,25 +173,25 @@ func (d *document) ownMembers(v value, limit int) (members []value) {
 }
 
 // fields returns the members of a mapping by name, and rejects unknown ones.
-func (d *document) fields(v value, known ...string) map[string]value {
+func (p *parser) fields(v value, known ...string) map[string]value {
 	fields := map[string]value{}
-	for _, m := range d.members(v, maxItems) {
+	for _, m := range p.members(v, maxItems) {
 		if slices.Contains(known, m.name) {
 			fields[m.name] = m
 		} else {
-			d.failf(m, "unknown key: want one of %s", strings.Join(known, ", "))
+			p.failf(m, "unknown key: want one of %s", strings.Join(known, ", "))
 		}
 	}
 	return fields
 }
 
 // items returns the items of a list.
-func (d *document) items(v value, example string) (items []value) {
+func (p *parser) items(v value, example string) (items []value) {
 	if !v.isSet() {
 		return nil
 	}
 	if n := len(v.node.Content); v.node.Kind != yaml.SequenceNode || n == 0 || n > maxItems {
-		d.failf(v, "want a list of 1 to %d items, such as %s", maxItems, example)
+		p.failf(v, "want a list of 1 to %d items, such as %s", maxItems, example)
 		return nil
 	}
 	for _, node := range v.node.Content {
@@ -207,7 +201,7 @@ func (d *document) items(v value, example string) (items []value) {
 }
 
 // scalar parses a single value from its text, so that numbers keep all their digits.
-func scalar[T any](d *document, v value, parse func(string) (T, error)) (parsed T) {
+func scalar[T any](p *parser, v value, parse func(string) (T, error)) (parsed T) {
 	var err error
 	switch {
 	case !v.isSet():
@@ -221,7 +215,7 @@ func scalar[T any](d *document, v value, parse func(string) (T, error)) (parsed 
 		parsed, err = parse(input.Trim(v.node.Value))
 	}
 	if err != nil {
-		d.failf(v, "%v", err)
+		p.failf(v, "%v", err)
 		return *new(T)
 	}
 	return parsed
