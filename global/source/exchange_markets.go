@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 )
 
 // maxList is the number of array elements that are searched for a pair.
@@ -33,20 +32,9 @@ type marketList struct {
 	hasData bool
 }
 
-// patterns holds each Call.Answer, decoded. Decoding one takes about as long as decoding a response for one pair.
-var patterns = sync.OnceValue(func() map[string]any {
-	decoded := map[string]any{}
-	for _, e := range Exchanges() {
-		for _, answer := range []string{e.One.Answer, e.All.Answer} {
-			decoded[answer] = decodeJSON([]byte(answer))
-		}
-	}
-	return decoded
-})
-
 // marketsIn returns the markets in the response to a request that includes the pair.
 func (c Call) marketsIn(root any, pair *ticker) (list marketList) {
-	pattern := patterns()[c.Answer]
+	pattern := decodeJSON([]byte(c.Answer))
 	list.search(pattern, root, pair)
 	if list.isMisdirected {
 		list.markets = nil
