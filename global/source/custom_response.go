@@ -29,7 +29,7 @@ func (l *listing) readPrice(s *feeds.Source, root any, date, now time.Time) (rul
 	bid, ask, err := d.bidAndAsk(s.Reading)
 	p := bid.Middle(ask)
 	if s.Invert {
-		p = p.Div(one, rules.ConvertedDigits) // halving can add a digit
+		p = p.Div(one, price.ComputedDigits) // halving can add a digit
 	}
 	if p != l.lastRead {
 		l.lastRead, l.lastReadTime = p, time.Time{}
@@ -144,7 +144,7 @@ func (d document) price(template string, exponent int, invert bool) (price.Price
 	}
 	n.Mul(n, powerOfTen(exponent))
 	if invert {
-		text = formatSignificant(n.Inv(n), rules.ConvertedDigits)
+		text = formatSignificant(n.Inv(n), price.ComputedDigits)
 	} else if exponent != 0 {
 		text = n.FloatString(price.Decimals)
 	}

@@ -67,7 +67,7 @@ func withSpreadUpTo(s Result, ppm uint64) Result {
 	if !isWide(s) || !HasPriceOrBook(s) || !s.wide.ask.Within(s.wide.bid, ppm) {
 		return s
 	}
-	mid := s.wide.bid.Middle(s.wide.ask).Div(one, ConvertedDigits) // halving can add a digit
+	mid := s.wide.bid.Middle(s.wide.ask).Div(one, price.ComputedDigits) // halving can add a digit
 	mid, s.Uncapped = mid.Capped(s.Cap)
 	s.Price, s.wide, s.Err = converted(mid, s.Conversion), book{}, nil
 	if c := s.Conversion; c != nil {
