@@ -27,14 +27,15 @@ var ErrSeveralURLs = malformedf("%s", "seems to contain several URLs, and one se
 	"Within a URL, write %2C for a comma, %3B for ;, %7C for |, %20 for a space, and %3A// for another ://")
 
 var (
-	libpqKeyword  = regexp.MustCompile(`^\w+\s*=`)
-	secondAt      = regexp.MustCompile(`^\w+://[^/@]*@[^/?]*@`)
-	userInfo      = regexp.MustCompile(`://[^/@]*@`)
-	secondURL     = regexp.MustCompile(`[\s,;|]https?://`)
-	beforeHost    = regexp.MustCompile(`^\w+://([^/?#@]*@)?`)
-	listSyntax    = regexp.MustCompile(`[,;|\pZ]|:/`)
-	variableInURL = regexp.MustCompile(`\$\{\w+\}|\$[A-Za-z_(][^@]*$`)
-	postgresParts = regexp.MustCompile(`(?is)^(postgres(?:ql)?://(?:[^/?#]*@)?)([^/?#]*)(.*)$`)
+	libpqKeyword      = regexp.MustCompile(`^\w+\s*=`)
+	secondAt          = regexp.MustCompile(`^\w+://[^/@]*@[^/?]*@`)
+	userInfo          = regexp.MustCompile(`://[^/@]*@`)
+	secondURL         = regexp.MustCompile(`[\s,;|]https?://`)
+	beforeHost        = regexp.MustCompile(`^\w+://([^/?#@]*@)?`)
+	listSyntax        = regexp.MustCompile(`[,;|\pZ]|:/`)
+	variableInURL     = regexp.MustCompile(`\$\{\w+\}|\$[A-Za-z_(][^@]*$`)
+	atInParameterName = regexp.MustCompile(`(^|&)[^&=]*@`)
+	postgresParts     = regexp.MustCompile(`(?is)^(postgres(?:ql)?://(?:[^/?#]*@)?)([^/?#]*)(.*)$`)
 )
 
 // HTTPURL parses the http or https URL of one server. It rejects any unescaped separator or second scheme, because a
@@ -118,20 +119,10 @@ func CheckPostgres(text string) error {
 	}
 	// Postgres ends the password at the first @, whereas net/url ends it at the last.
 	hasSecondAt := secondAt.MatchString(text)
-	if hasSecondAt || u.Fragment != "" || strings.Contains(u.Path, "@") || hasAtInParameterName(u) {
+	if hasSecondAt || u.Fragment != "" || strings.Contains(u.Path, "@") || atInParameterName.MatchString(u.RawQuery) {
 		return malformedf("%s", mustEscape)
 	}
 	return nil
-}
-
-func hasAtInParameterName(u *url.URL) bool {
-	for parameter := range strings.SplitSeq(u.RawQuery, "&") {
-		name, _, _ := strings.Cut(parameter, "=")
-		if strings.Contains(name, "@") {
-			return true
-		}
-	}
-	return false
 }
 
 // parseURL is like url.Parse, but its errors explain the cause without quoting the URL.
