@@ -22,17 +22,15 @@ import (
 )
 
 // oneOf returns a parser that accepts any of the given words, ignoring case.
-func oneOf[T ~string](words ...T) func(string) (T, error) {
-	return func(text string) (T, error) {
-		var names []string
+func oneOf(words ...string) func(string) (string, error) {
+	return func(text string) (string, error) {
 		for _, word := range words {
-			if strings.EqualFold(text, string(word)) {
+			if strings.EqualFold(text, word) {
 				return word, nil
 			}
-			names = append(names, string(word))
 		}
-		last := len(names) - 1
-		return "", fmt.Errorf("want %s or %s", strings.Join(names[:last], ", "), names[last])
+		last := len(words) - 1
+		return "", fmt.Errorf("want %s or %s", strings.Join(words[:last], ", "), words[last])
 	}
 }
 
@@ -106,19 +104,15 @@ const maxAmount = 1_000_000_000
 
 // parseTokenAmount parses an amount of the chain's native token and returns it in wei.
 func parseTokenAmount(text string) (*big.Int, error) {
-	const want = "want a positive number up to %d without a unit, such as 0.05"
 	amount, err := input.Price(text) // a price has 18 decimals, like the native token
 	if errors.Is(err, input.ErrAmbiguous) {
 		return nil, err
 	}
-	if err != nil {
-		return nil, fmt.Errorf(want, maxAmount)
-	}
 	word := amount.Word()
 	wei := new(big.Int).SetBytes(word[:])
 	maximum := new(big.Int).Mul(big.NewInt(maxAmount), big.NewInt(1e18))
-	if wei.Cmp(maximum) > 0 {
-		return nil, fmt.Errorf(want, maxAmount)
+	if err != nil || wei.Cmp(maximum) > 0 {
+		return nil, fmt.Errorf("want a positive number up to %d without a unit, such as 0.05", maxAmount)
 	}
 	return wei, nil
 }
