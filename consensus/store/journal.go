@@ -51,14 +51,13 @@ type Journal struct {
 	compressed []byte                   // reusable buffer for compressing reports
 	unreturned []*consensus.Certificate // committed, but not yet returned by KeepByRound; see maxUnreturned
 	usedScopes int                      // the number of scopes left after the last deleteUnusedScopes
+	lastScope  int64                    // the number that insertScope last returned
 
 	// Caches, also owned by the running job. Each comment gives the key and the size limit.
 	recent  *lru.Cache[signing.Digest, *consensus.Report] // by root; maxRecent
 	terms   *sizedCache[string, Term]                     // by JSON text; maxTermBytes
 	scopes  *sizedCache[int64, *scope]                    // by scope number; maxScopeBytes
 	pending *sizedCache[int64, pendingList]               // by certificate number; maxPendingBytes
-
-	scopeNumbers *sizedCache[string, int64] // by scope key; maxScopeKeyBytes
 }
 
 // OpenJournal opens the journal of a network, creating the file and its directory if necessary. The file is
@@ -107,8 +106,6 @@ func newJournal(path, network string, log *slog.Logger) (*Journal, error) {
 		terms:   newSizedCache[string, Term](maxTermBytes),
 		scopes:  newSizedCache[int64, *scope](maxScopeBytes),
 		pending: newSizedCache[int64, pendingList](maxPendingBytes),
-
-		scopeNumbers: newSizedCache[string, int64](maxScopeKeyBytes),
 	}, nil
 }
 
@@ -237,7 +234,7 @@ func (j *Journal) transact(ctx context.Context, body txFunc) error {
 // hotStatements run in every round. SQLite takes longer to parse them than to run them, so they are prepared
 // when the file is opened.
 var hotStatements = []string{
-	selectRoundSQL, insertRecordSQL, insertReportSQL, // KeepByRound
+	selectRoundSQL, selectScopeNumberSQL, insertRecordSQL, insertReportSQL, // KeepByRound
 	selectDueSQL,                    // DuePrices
 	selectPendingSQL, firstMarksSQL, // Mark
 	backlogSQL,                 // Backlog
@@ -325,7 +322,7 @@ func (t *transaction) scan(fields []any, text string, arguments ...any) (found b
 
 // dropCaches clears the caches that mirror rows in the file, which may be stale after a rollback or a reopen.
 func (j *Journal) dropCaches() {
-	j.dropScopes()
+	j.scopes.removeAll()
 	j.pending.removeAll()
 	j.usedScopes = 0
 }

@@ -62,7 +62,7 @@ func (t *transaction) deleteUnusedScopes() {
 	if count <= max(spareScopes, t.usedScopes+t.usedScopes/4) {
 		return
 	}
-	t.dropScopes() // SQLite reuses the numbers of deleted rows
+	t.scopes.removeAll() // SQLite reuses the numbers of deleted rows
 	t.exec("DELETE FROM terms WHERE number NOT IN (SELECT term FROM certificates)")
 	t.scan([]any{&t.usedScopes}, countScopes)
 }

@@ -2,11 +2,10 @@ package store
 
 import (
 	"fmt"
-	"strconv"
+	"slices"
 	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -21,8 +20,6 @@ type scope struct {
 const (
 	// maxScopeBytes limits the scope cache to about 1,000 scopes of 1,000 pairs.
 	maxScopeBytes = 32 << 20
-	// maxScopeKeyBytes limits the scope key cache to about 700 keys of 1,000 pairs.
-	maxScopeKeyBytes = 8 << 20
 	// maxTermBytes limits the term cache. Only a change of roster or quorum creates a new term.
 	maxTermBytes = 1 << 20
 	// spareScopes is the number of scopes that the file may contain before Prune looks for unused ones.
@@ -32,40 +29,20 @@ const (
 	lostQuorum = -1
 )
 
-// insertScope returns the number of a scope, inserting the scope if it is new.
+const selectScopeNumberSQL = "SELECT number FROM terms WHERE term = ?"
+
+// insertScope returns the number of a scope, inserting the scope if it is new. A certificate usually has the same scope
+// as the previous one, and comparing the two is much cheaper than computing the JSON.
 func (t *transaction) insertScope(s scope) int64 {
-	key := s.key()
-	if number, found := t.scopeNumbers.get(key); found {
-		return number
+	last, found := t.scopes.get(t.lastScope)
+	if found && last.equal(s.Term) && slices.Equal(last.Pairs, s.Pairs) {
+		return t.lastScope
 	}
-	const statement = `INSERT INTO terms (term) VALUES (?)
-		ON CONFLICT DO UPDATE SET term = term RETURNING number`
-	var number int64
-	t.scan([]any{&number}, statement, jsonText(s))
-	t.scopeNumbers.put(key, number, len(key))
-	return number
-}
-
-// key returns a unique cache key for the scope. It is much cheaper to compute than the JSON.
-func (s *scope) key() string {
-	const usualPair = len("ABCDE-USDT ")
-	var key strings.Builder
-	key.Grow(usualPair*len(s.Pairs) + len(signing.Address{})*(len(s.Roster)+1))
-	key.WriteString(strconv.Itoa(s.Quorum) + " of " + strconv.Itoa(len(s.Roster)) + " ")
-	for i := range s.Roster {
-		key.Write(s.Roster[i][:])
+	text := jsonText(s)
+	if !t.scan([]any{&t.lastScope}, selectScopeNumberSQL, text) {
+		_, t.lastScope = t.exec("INSERT INTO terms (term) VALUES (?)", text)
 	}
-	for _, pair := range s.Pairs {
-		key.WriteString(string(pair))
-		key.WriteByte(' ')
-	}
-	return key.String()
-}
-
-// dropScopes clears the caches that map between scopes and their numbers.
-func (j *Journal) dropScopes() {
-	j.scopes.removeAll()
-	j.scopeNumbers.removeAll()
+	return t.lastScope
 }
 
 // loadScope returns the scope of a record, which is empty after a failure. The result is shared and must not be modified.

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"encoding/json"
-	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -39,7 +38,7 @@ func (j *Journal) Begin(ctx context.Context, now Term, round consensus.Round) (e
 	}
 	if len(eras) > 0 {
 		last := &eras[len(eras)-1]
-		if last.Quorum == now.Quorum && slices.Equal(last.Roster, now.Roster) {
+		if last.equal(now) {
 			return eras[:len(eras)-1], nil
 		}
 		last.Until = round
