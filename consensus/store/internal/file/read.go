@@ -140,13 +140,6 @@ func readWith(ctx context.Context, path string, options url.Values, read func(*s
 
 // checkPrices returns an error unless the file is a database of prices with a compatible schema.
 func checkPrices(ctx context.Context, db *sql.DB) error {
-	var applicationID int
-	if err := db.QueryRowContext(ctx, "PRAGMA application_id").Scan(&applicationID); err != nil {
-		return err
-	}
-	if applicationID == journalApplicationID {
-		return wrongApplicationError(applicationID)
-	}
 	version, err := Prices().usableVersion(ctx, db)
 	if err == nil && version == empty {
 		return errNoTables
