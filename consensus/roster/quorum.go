@@ -62,7 +62,7 @@ func (r *Roster) CheckGenerated() error {
 	if !r.isGenerated {
 		return nil
 	}
-	first, last := r.At(time.Time{}), r.Periods()[len(r.Periods())-1]
+	first, last := r.At(time.Time{}), r.LastPeriod()
 	quorum, members := first.Quorum, 0
 	switch {
 	case len(r.quorums) == 0 && first.Quorum == DefaultQuorum:

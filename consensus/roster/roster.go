@@ -108,10 +108,11 @@ type Roster struct {
 	plain []Period // the single period of a plain list; if set, the fields after names are zero
 	names Names
 
-	members  []MemberLine // sorted by address
-	quorums  []QuorumLine // sorted by From
-	fallback int          // the quorum if no line sets one
-	dates    []time.Time  // the dates of all lines, sorted and unique
+	members  []MemberLine               // sorted by address
+	written  map[signing.Address]string // the first name on each address's lines
+	quorums  []QuorumLine               // sorted by From
+	fallback int                        // the quorum if no line sets one
+	dates    []time.Time                // the dates of all lines, sorted and unique
 
 	isGenerated bool // by 'org new'
 
@@ -143,6 +144,7 @@ func newRoster(members []MemberLine, quorums []QuorumLine, fallback int) *Roster
 	r := &Roster{
 		names:    displayNames(names),
 		members:  members,
+		written:  names,
 		quorums:  quorums,
 		fallback: fallback,
 		dates:    datesOf(members, quorums),
@@ -206,14 +208,7 @@ func (r *Roster) MemberLines() []MemberLine { return slices.Clone(r.members) }
 
 // NameOf returns the name of an address, which is the first word of its line's comment, or "" if it has none.
 // The name is arbitrary text. To identify a member in output, use [Roster.Names].
-func (r *Roster) NameOf(address signing.Address) string {
-	for _, line := range r.members {
-		if line.Address == address && line.Name() != "" {
-			return line.Name()
-		}
-	}
-	return ""
-}
+func (r *Roster) NameOf(address signing.Address) string { return r.written[address] }
 
 // QuorumLines returns the roster's quorum lines, earliest first. There may be none.
 func (r *Roster) QuorumLines() []QuorumLine { return slices.Clone(r.quorums) }
