@@ -104,16 +104,16 @@ type HostConfig struct {
 // announced. Addresses from the DHT may be wrong or malicious, so they are only a fallback.
 type Host struct {
 	host.Host
-	gate  *gater // a pointer, so that Host stays comparable
+	gate  *gater
 	bans  bans
 	peers *peerStore
 
-	rescanUntil *atomic.Int64 // Unix seconds; see listenAddrs
+	rescanUntil atomic.Int64 // Unix seconds; see listenAddrs
 
 	// See watchRecords.
 	records    *lru.Cache[peer.ID, []byte]
 	identified event.Subscription
-	watching   *sync.WaitGroup
+	watching   sync.WaitGroup
 }
 
 // NewHost starts a libp2p host that uses TCP with Noise and yamux, plus QUIC if there is no network key.
@@ -141,7 +141,7 @@ func NewHost(cfg HostConfig) (*Host, error) {
 	}
 	bans := newBans()
 	gate := newGater(cfg, bans)
-	h := &Host{gate: gate, bans: bans, peers: newPeerStore(), rescanUntil: new(atomic.Int64)}
+	h := &Host{gate: gate, bans: bans, peers: newPeerStore()}
 	announce := func(cached []multiaddr.Multiaddr) []multiaddr.Multiaddr { return cfg.announced(h.listenAddrs(cached)) }
 	options := append(cfg.options(),
 		identity,
@@ -185,12 +185,14 @@ func (h *Host) listenAddrs(cached []multiaddr.Multiaddr) []multiaddr.Multiaddr {
 
 // options returns the libp2p options that need no cleanup.
 func (cfg HostConfig) options() []libp2p.Option {
+	muxer := *yamux.DefaultTransport
+	muxer.MeasureRTTInterval = rttPeriod
 	options := []libp2p.Option{
 		libp2p.NoListenAddrs,
 		libp2p.UserAgent("gossip-price"),
 		// With SO_REUSEPORT, two nodes configured with the same port would split its incoming connections.
 		libp2p.Transport(tcp.NewTCPTransport, tcp.DisableReuseport()),
-		libp2p.Muxer(yamux.ID, newMuxer()),
+		libp2p.Muxer(yamux.ID, &muxer),
 		libp2p.DisableRelay(),
 		libp2p.DisableMetrics(), // libp2p would use the global Prometheus registry
 		libp2p.DisableIdentifyAddressDiscovery(),
@@ -209,12 +211,6 @@ func (cfg HostConfig) options() []libp2p.Option {
 		return append(options, libp2p.PrivateNetwork(pnet.PSK(cfg.NetworkKey)))
 	}
 	return append(options, libp2p.Transport(libp2pquic.NewTransport))
-}
-
-func newMuxer() *yamux.Transport {
-	muxer := *yamux.DefaultTransport
-	muxer.MeasureRTTInterval = rttPeriod
-	return &muxer
 }
 
 // announced returns the addresses to announce to peers: the external addresses if any are configured,

@@ -106,13 +106,11 @@ func (t *Topic) PeerIDs() []peer.ID { return t.topic.ListPeers() }
 // admitRPC inspects each RPC (a batch of messages and control entries) before gossipsub processes it.
 // Returning an error drops the whole RPC.
 func (n *Network) admitRPC(from peer.ID, rpc *pubsub.RPC) error {
-	messages := rpc.GetPublish()
-	if n.host.bans.has(from, time.Now()) {
-		n.stats.countArrived(messages, errBanned)
-		return errBanned
+	err := errBanned
+	if !n.host.bans.has(from, time.Now()) {
+		err = n.charge(from, costOf(rpc))
 	}
-	err := n.charge(from, costOf(rpc))
-	n.stats.countArrived(messages, err)
+	n.stats.countArrived(rpc.GetPublish(), err)
 	if err != nil {
 		return err
 	}

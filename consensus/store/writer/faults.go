@@ -78,7 +78,10 @@ func (c *canary) isMissing() bool {
 func (w *Writer) checkRollback(ctx context.Context, c *canary) error {
 	if !c.isMissing() {
 		w.canaryMissed = 0
-		return w.advanceCanary(ctx, c)
+		if c.newest.ID == c.saved.ID {
+			return nil
+		}
+		return w.Journal.SetNewest(ctx, c.newest)
 	}
 	w.canaryMissed++
 	if w.canaryMissed < rollbackTurns {
@@ -92,13 +95,6 @@ func (w *Writer) checkRollback(ctx context.Context, c *canary) error {
 		"missing", c.saved.ID, "created", c.saved.Created,
 		"remedy", "after a move or a restore, copy prices older than GP_ARCHIVE with gossip-price mirror")
 	return w.Journal.DueAgain(ctx)
-}
-
-func (w *Writer) advanceCanary(ctx context.Context, c *canary) error {
-	if c.newest.ID == c.saved.ID {
-		return nil
-	}
-	return w.Journal.SetNewest(ctx, c.newest)
 }
 
 // rejections distinguishes a database that rejects specific rows from one that rejects every row. If the row
