@@ -258,13 +258,13 @@ func TestVerifyExplainsThatAResponseIsNotARow(t *testing.T) {
 	}
 }
 
-func TestAtAsksForAnUpgradeIfFinalIsMissing(t *testing.T) {
+func TestAtRejectsAResponseWithoutFinal(t *testing.T) {
 	t.Parallel()
 	atTime(t, shared.Now, func(t *testing.T) {
 		node := startMock(t, routes{latestETH + "&at=2027-01-15T08:00:10Z": {latest(shared.Rounds[0])}})
 		_, _, err := node.client(t).At(t.Context(), "ETH-USD", time.Now())
-		if codeOf(err) != "malformed" || !message.Mentions(err.Error(), "upgrade the node") {
-			t.Errorf("got %v, want ErrMalformed with the advice to upgrade the node", err)
+		if codeOf(err) != "malformed" || !message.Mentions(err.Error(), `no "final" field…try another node`) {
+			t.Errorf("got %v, want ErrMalformed that names the field and the fix", err)
 		}
 	})
 }

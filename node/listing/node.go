@@ -49,7 +49,7 @@ func (n Node) Series(ctx context.Context, pair price.Pair) (CandleSeries, error)
 func (n Node) getPairs(ctx context.Context) (response api.Pairs, err error) {
 	err = n.Get(ctx, "/v1/pairs", nil, &response)
 	if errors.Is(err, api.ErrNotFound) {
-		err = fmt.Errorf("%w; query an up-to-date gossip node, or read its database with --database", err)
+		err = fmt.Errorf("%w; query a gossip node, or read its database with --database", err)
 	}
 	return response, err
 }

@@ -24,7 +24,7 @@ const messages = {
   'stream: keepalives without prices': /no price yet/,
   'stream: no halt once the market has reopened': NO_HALT,
   'stream: no halt once the node hangs': /^(?!.*halt).*timed out/,
-  'at: final is missing': /upgrade the node/,
+  'at: final is missing': /no "final" field: try another node/,
 }
 
 test('the cases for Go and Python are up to date', () => {
