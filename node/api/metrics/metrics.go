@@ -94,7 +94,6 @@ func New(cfg Config) *Metrics {
 	if r == nil {
 		r = prometheus.NewRegistry()
 	}
-	pairLabels := labelPairs(cfg.Settings.Pairs)
 	sources := cfg.Settings.Feeds.Names(cfg.Settings.Sources)
 	m := &Metrics{
 		settings:   cfg.Settings,
@@ -103,9 +102,9 @@ func New(cfg Config) *Metrics {
 		started:    cfg.Now(),
 		policy:     &cfg.Policy,
 		self:       cfg.Self,
-		pairLabels: pairLabels,
-		lastRounds: startRounds(cfg, pairLabels),
-		missed:     startMissed(cfg, pairLabels),
+		pairLabels: map[price.Pair]string{},
+		lastRounds: map[pairStep]consensus.Round{},
+		missed:     map[string]*missedRounds{},
 		requests:   map[string]lastRequests{},
 
 		sourceAnswers: newCounters(r, "source_answers_total", "Prices returned by each source.",
@@ -135,17 +134,24 @@ func New(cfg Config) *Metrics {
 			"Time from a price's last signature until this node wrote its row.",
 			5, 10, 20, 30, 45, 60, 90, 120, 180, 300, 600, 3600, 6*3600, 24*3600),
 	}
+	m.labelPairs(cfg.Settings.Pairs)
 	m.LabelMembers(cfg.Policy.Admitted(cfg.Now()))
 	return m
 }
 
-// labelPairs gives the first maxSeries pairs their own label values.
-func labelPairs(pairs []price.Pair) map[price.Pair]string {
-	labels := map[price.Pair]string{}
-	for _, pair := range pairs[:min(len(pairs), maxSeries)] {
-		labels[pair] = string(pair)
+// labelPairs gives the first maxSeries pairs their own label values. It initializes every pair and step to the
+// node's start time, so that alerts count from startup.
+func (m *Metrics) labelPairs(pairs []price.Pair) {
+	for i, pair := range pairs {
+		if i < maxSeries {
+			m.pairLabels[pair] = string(pair)
+		}
+		label := m.pairLabel(pair)
+		m.missed[label] = newMissedRounds(m.policy, m.started)
+		for _, step := range []Step{Fetched, Verified, Stored} {
+			m.lastRounds[pairStep{label, step}] = consensus.Round(m.started.Unix())
+		}
 	}
-	return labels
 }
 
 // LabelMembers gives every member its own series, or none if there are more than maxSeries. It deletes the
@@ -169,27 +175,6 @@ func (m *Metrics) LabelMembers(members []signing.Address) {
 		}
 	}
 	m.memberLabels = labels
-}
-
-// startRounds initializes every pair and step to the node's start time, so that alerts count from startup.
-func startRounds(cfg Config, pairLabels map[price.Pair]string) map[pairStep]consensus.Round {
-	start := consensus.Round(cfg.Now().Unix())
-	rounds := map[pairStep]consensus.Round{}
-	for _, pair := range cfg.Settings.Pairs {
-		label := cmp.Or(pairLabels[pair], allOthers)
-		for _, step := range []Step{Fetched, Verified, Stored} {
-			rounds[pairStep{label, step}] = start
-		}
-	}
-	return rounds
-}
-
-func startMissed(cfg Config, pairLabels map[price.Pair]string) map[string]*missedRounds {
-	missed := map[string]*missedRounds{}
-	for _, pair := range cfg.Settings.Pairs {
-		missed[cmp.Or(pairLabels[pair], allOthers)] = newMissedRounds(&cfg.Policy, cfg.Now())
-	}
-	return missed
 }
 
 func newCounters(r prometheus.Registerer, name, help, label string, values []string) *prometheus.CounterVec {

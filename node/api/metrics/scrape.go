@@ -16,15 +16,11 @@ import (
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
-// collectorFunc is a collector whose metrics are computed at scrape time. It must not block on disk or
+// collector returns a collector whose metrics are computed at scrape time. read must not block on disk or
 // network I/O.
-type collectorFunc func(scrape)
-
-// Describe implements prometheus.Collector.
-func (r collectorFunc) Describe(out chan<- *prometheus.Desc) { prometheus.DescribeByCollect(r, out) }
-
-// Collect implements prometheus.Collector.
-func (r collectorFunc) Collect(out chan<- prometheus.Metric) { r(scrape{out: out}) }
+func collector(read func(scrape)) prometheus.CollectorFunc {
+	return func(out chan<- prometheus.Metric) { read(scrape{out: out}) }
+}
 
 // scrape receives the values of one scrape.
 type scrape struct {
@@ -58,7 +54,7 @@ func (s scrape) add(kind prometheus.ValueType, name string, value float64, help 
 // CheckCollector exports the health check states of a gossip node or bootstrap node.
 func CheckCollector(board *health.Board) prometheus.Collector {
 	values := map[health.State]float64{health.OK: 0, health.Warning: 1, health.Failing: 2}
-	return collectorFunc(func(s scrape) {
+	return collector(func(s scrape) {
 		for _, check := range board.Checks() {
 			s.with("name", check.Name).gauge("check", values[check.State],
 				"State of each health check: 0 ok, 1 warning, 2 failing (docs/reference/checks.md).")
@@ -68,7 +64,7 @@ func CheckCollector(board *health.Board) prometheus.Collector {
 
 // Watch registers the metrics that are computed at scrape time. Call it once, when the node is assembled.
 func (m *Metrics) Watch(board *health.Board, network *gossip.Network) {
-	m.registerer.MustRegister(CheckCollector(board), collectorFunc(func(s scrape) {
+	m.registerer.MustRegister(CheckCollector(board), collector(func(s scrape) {
 		m.readLastRounds(s)
 		m.readMissedRounds(s)
 		m.readStart(s)
@@ -228,20 +224,16 @@ func (m *Metrics) readMembers(s scrape, network health.Network) {
 			"Network problems that this node currently sees, by kind.")
 	}
 
-	known := map[string]float64{}
-	alive := map[string]float64{}
+	silent := map[string]float64{}
 	for _, member := range network.Members {
 		label := m.memberLabel(member.Address)
-		known[label]++
-		if member.Alive {
-			alive[label]++
-		}
+		silent[label] += global.OneIf(!member.Alive)
 		if label != allOthers {
 			readParticipation(s.with("member", label), cmp.Or(member.Participation, new(members.Participation)))
 		}
 	}
-	for label := range known {
-		s.with("member", label).gauge("member_silent", known[label]-alive[label],
+	for label, count := range silent {
+		s.with("member", label).gauge("member_silent", count,
 			"1 if a member's status heartbeats aren't arriving. For member=\"all\", the number of such members.")
 	}
 }
