@@ -165,56 +165,45 @@ func parseView(query url.Values, pairs []price.Pair) (v view, found bool) {
 const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; " +
 	"connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// handler serves the status page, the API reference and static assets. Templates and assets are loaded on the
-// first request, because most nodes in a simulation never receive one.
-type handler struct {
-	files   func() *files
-	apiDocs func() (content, error)
-	page    pageRenderer
-}
-
-type pageRenderer func(*http.Request, *files) (content, error)
-
-func newHandler(o Options, page pageRenderer, examplePair func() price.Pair) http.Handler {
+// newHandler serves the status page at /, the API reference at /api and static assets under /assets/. Templates and
+// assets are loaded on the first request, because most nodes in a simulation never receive one.
+func newHandler(o Options, statusPage func(*http.Request, *files) (content, error), examplePair func() price.Pair) http.Handler {
 	loaded := sync.OnceValue(func() *files { return loadFiles(o) })
 	apiDocs := sync.OnceValues(func() (content, error) {
 		return loaded().render("api.html", newAPIPage(examplePair(), loaded().frame))
 	})
-	return &handler{files: loaded, apiDocs: apiDocs, page: page}
-}
-
-// ServeHTTP serves /, /api and /assets/.
-func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	header := w.Header()
-	header.Set("Content-Security-Policy", contentPolicy)
-	header.Set("X-Content-Type-Options", "nosniff")
-	header.Set("Referrer-Policy", "no-referrer")
-	header.Set("Cross-Origin-Resource-Policy", "same-origin")
-	f := h.files()
-	if asset, ok := f.assets[strings.TrimPrefix(r.URL.Path, "/")]; ok {
-		header.Set("Cache-Control", "public, max-age=31536000, immutable") // the URL includes a content hash
-		asset.send(w, r)
-		return
-	}
-	header.Set("Cache-Control", "no-store")
-	var page content
-	var err error
-	switch r.URL.Path {
-	case "/":
-		page, err = h.page(r, f)
-	case "/api":
-		page, err = h.apiDocs()
-	default:
-		http.Error(w, "Asset not found. It may be from another version; reload the page.", http.StatusNotFound)
-		return
-	}
-	if err != nil {
-		faultlog.Record(r.Context(), "status page: render", err)
-		header.Set("Retry-After", "1")
-		http.Error(w, "Failed to render the page. See the node's log for details.", http.StatusServiceUnavailable)
-		return
-	}
-	page.send(w, r)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		header := w.Header()
+		header.Set("Content-Security-Policy", contentPolicy)
+		header.Set("X-Content-Type-Options", "nosniff")
+		header.Set("Referrer-Policy", "no-referrer")
+		header.Set("Cross-Origin-Resource-Policy", "same-origin")
+		f := loaded()
+		if asset, ok := f.assets[strings.TrimPrefix(r.URL.Path, "/")]; ok {
+			header.Set("Cache-Control", "public, max-age=31536000, immutable") // the URL includes a content hash
+			asset.send(w, r)
+			return
+		}
+		header.Set("Cache-Control", "no-store")
+		var page content
+		var err error
+		switch r.URL.Path {
+		case "/":
+			page, err = statusPage(r, f)
+		case "/api":
+			page, err = apiDocs()
+		default:
+			http.Error(w, "Asset not found. It may be from another version; reload the page.", http.StatusNotFound)
+			return
+		}
+		if err != nil {
+			faultlog.Record(r.Context(), "status page: render", err)
+			header.Set("Retry-After", "1")
+			http.Error(w, "Failed to render the page. See the node's log for details.", http.StatusServiceUnavailable)
+			return
+		}
+		page.send(w, r)
+	})
 }
 
 //go:embed assets pages

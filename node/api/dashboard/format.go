@@ -5,7 +5,6 @@ import (
 	"html/template"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
@@ -91,11 +90,7 @@ func truncate(text string) string {
 	if len(text) <= maxText {
 		return text
 	}
-	cut := maxText
-	for !utf8.RuneStart(text[cut]) {
-		cut--
-	}
-	return text[:cut] + "..."
+	return strings.ToValidUTF8(text[:maxText], "") + "..." // the cut may split a character
 }
 
 // piece is part of a sentence.

@@ -81,7 +81,8 @@ func newMatrix(n *health.Network) matrix {
 				*c = cell{Text: "–", Level: "offline"}
 			case known && best > 0:
 				share := min(100, int(math.Round(100*rate/best)))
-				*c = newCell(sender.Label, receiver.Label, share)
+				title := fmt.Sprintf("%s received %d%% of %s's observations", receiver.Label, share, sender.Label)
+				*c = cell{Text: strconv.Itoa(share), Level: level(share), Title: title}
 				hasLoss = hasLoss || share < mostShare
 			default:
 				*c = cell{Level: "unknown"}
@@ -89,15 +90,6 @@ func newMatrix(n *health.Network) matrix {
 		}
 	}
 	return matrix{Rows: rows, Large: len(rows) >= largeMatrix, HasLoss: hasLoss, Rounds: rounds}
-}
-
-// newCell returns the cell for a receiver that got share percent of a sender's observations.
-func newCell(sender, receiver string, share int) cell {
-	return cell{
-		Text:  strconv.Itoa(share),
-		Level: level(share),
-		Title: fmt.Sprintf("%s received %d%% of %s's observations", receiver, share, sender),
-	}
 }
 
 // level returns the CSS class that colors a percentage.
