@@ -44,14 +44,7 @@ func (c *Client) latest(ctx context.Context, pair string, timeout time.Duration)
 	if err != nil {
 		return Price{}, err
 	}
-	p, err := c.verifier.verifyAnyAge(response["proof"], pair)
-	if err != nil {
-		return Price{}, err
-	}
-	if err := c.verifier.checkAge(p, time.Now(), response.is("halted", "true")); err != nil {
-		return Price{}, err
-	}
-	return p, nil
+	return c.verifier.verifyFresh(response["proof"], pair, response.is("halted", "true"))
 }
 
 // emitFunc passes an item to the caller's loop. It fails if the context is done, or the loop wants no more.

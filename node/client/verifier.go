@@ -80,11 +80,16 @@ func (v *Verifier) Verify(row []byte, pair string) (Price, error) {
 	if objectOf(row)["sign_data"] == nil {
 		return Price{}, errorf(ErrMalformed, `the data is not a row: pass a single one, such as a response's "proof" or one of its "prices"`)
 	}
+	return v.verifyFresh(row, pair, false)
+}
+
+// verifyFresh checks everything about a row, including its age. halted is whether the node reports a halt.
+func (v *Verifier) verifyFresh(row []byte, pair string, halted bool) (Price, error) {
 	p, err := v.verifyAnyAge(row, pair)
 	if err != nil {
 		return Price{}, err
 	}
-	if err := v.checkAge(p, time.Now(), false); err != nil {
+	if err := v.checkAge(p, time.Now(), halted); err != nil {
 		return Price{}, err
 	}
 	return p, nil

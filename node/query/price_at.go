@@ -110,7 +110,7 @@ func (r *Reader) signedAt(ctx context.Context, pair price.Pair, at time.Time) (*
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), journalTimeout)
 	defer cancel()
-	row, err := journalPriceAt(ctx, r.Journal, &r.Policy, pair, at)
+	row, err := r.journalPriceAt(ctx, pair, at)
 	if row == nil || !r.namesQuorum(row) {
 		return nil, err
 	}
@@ -238,50 +238,46 @@ const nearbyRounds = 256
 
 // journalPriceAt returns a pair's row for the last round in the journal that began at or before at, whether it is
 // stored or pending. It returns nil if there is none.
-func journalPriceAt(
-	ctx context.Context, journal *store.Journal, policy *consensus.Policy, pair price.Pair, at time.Time,
-) (*consensus.Row, error) {
+func (r *Reader) journalPriceAt(ctx context.Context, pair price.Pair, at time.Time) (*consensus.Row, error) {
 	if at.Unix() < 0 {
 		return nil, nil
 	}
-	newest, err := journal.Certificates(ctx, 0, consensus.Round(at.Unix()), 1)
+	newest, err := r.Journal.Certificates(ctx, 0, consensus.Round(at.Unix()), 1)
 	if err != nil || len(newest) == 0 {
 		return nil, err
 	}
-	if row := rowOf(newest, policy, pair); row != nil {
+	if row := r.rowOf(newest, pair); row != nil {
 		return row, nil
 	}
 
 	until := newest[0].Round
-	from := until - min(until, nearbyRounds*consensus.Round(policy.Interval/time.Second))
-	nearby, err := journal.Index(ctx, from, until)
+	from := until - min(until, nearbyRounds*consensus.Round(r.Policy.Interval/time.Second))
+	nearby, err := r.Journal.Index(ctx, from, until)
 	if err != nil {
 		return nil, err
 	}
-	if row, err := newestRow(ctx, journal, policy, pair, nearby); row != nil || err != nil {
+	if row, err := r.newestRow(ctx, pair, nearby); row != nil || err != nil {
 		return row, err
 	}
-	older, err := journal.LastOfEachScope(ctx, 0, from)
+	older, err := r.Journal.LastOfEachScope(ctx, 0, from)
 	if err != nil {
 		return nil, err
 	}
-	return newestRow(ctx, journal, policy, pair, older)
+	return r.newestRow(ctx, pair, older)
 }
 
 // newestRow returns the pair's row from the newest of the entries that has one, or nil.
-func newestRow(
-	ctx context.Context, journal *store.Journal, policy *consensus.Policy, pair price.Pair, entries []store.Entry,
-) (*consensus.Row, error) {
+func (r *Reader) newestRow(ctx context.Context, pair price.Pair, entries []store.Entry) (*consensus.Row, error) {
 	slices.SortFunc(entries, func(a, b store.Entry) int { return cmp.Compare(b.Round, a.Round) })
 	for _, entry := range entries {
 		if _, found := slices.BinarySearch(entry.Pairs, pair); !found {
 			continue
 		}
-		certificates, err := journal.Certificates(ctx, entry.Round, entry.Round, store.MaxRows)
+		certificates, err := r.Journal.Certificates(ctx, entry.Round, entry.Round, store.MaxRows)
 		if err != nil {
 			return nil, err
 		}
-		if row := rowOf(certificates, policy, pair); row != nil {
+		if row := r.rowOf(certificates, pair); row != nil {
 			return row, nil
 		}
 	}
@@ -289,15 +285,15 @@ func newestRow(
 }
 
 // rowOf returns the pair's row from the certificates of one round, or nil.
-func rowOf(certificates []store.Kept, policy *consensus.Policy, pair price.Pair) *consensus.Row {
+func (r *Reader) rowOf(certificates []store.Kept, pair price.Pair) *consensus.Row {
 	for _, kept := range certificates {
-		if !slices.Contains(kept.Pairs, pair) || !store.StillCounts(policy, kept.Certificate) {
+		if !slices.Contains(kept.Pairs, pair) || !store.StillCounts(&r.Policy, kept.Certificate) {
 			continue
 		}
 		if stored := kept.Rows[pair]; stored != nil { // rule 4.11: the database's row wins
 			return stored
 		}
-		return new(kept.Row(policy.Network, pair))
+		return new(kept.Row(r.Policy.Network, pair))
 	}
 	return nil
 }
