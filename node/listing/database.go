@@ -146,7 +146,7 @@ func choosePair(named price.Pair, pairs []price.Pair) (price.Pair, error) {
 	case len(pairs) == 1:
 		return pairs[0], nil
 	default:
-		return "", fmt.Errorf("%w: --pair is required; available pairs: %s", global.ErrUsage, listNames(pairs))
+		return "", global.Usagef("--pair is required; available pairs: %s", listNames(pairs))
 	}
 }
 

@@ -55,14 +55,14 @@ func ParseRound(arg string, query url.Values) (round string, err error) {
 	}
 	if strings.HasPrefix(word, "0x") {
 		const expected = "0x followed by an even number of hex digits"
-		return "", fmt.Errorf("%w: invalid ID prefix %.80q: expected %s", global.ErrUsage, arg, expected)
+		return "", global.Usagef("invalid ID prefix %.80q: expected %s", arg, expected)
 	}
 	start, err := input.TimeBefore(arg, time.Now())
 	if err != nil {
-		return "", fmt.Errorf("%w: %.80q is not a round, an ID or 'latest': %w", global.ErrUsage, arg, err)
+		return "", global.Usagef("%.80q is not a round, an ID or 'latest': %w", arg, err)
 	}
 	if start.Unix() < 0 {
-		return "", fmt.Errorf("%w: invalid round %.80q: the time is before 1970", global.ErrUsage, arg)
+		return "", global.Usagef("invalid round %.80q: the time is before 1970", arg)
 	}
 	return strconv.FormatInt(start.Unix(), 10), nil
 }

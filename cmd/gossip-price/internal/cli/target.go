@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 
@@ -24,10 +23,9 @@ func TargetDatabase(f *pflag.FlagSet, setting string) (string, error) {
 	case err != nil:
 		return "", err
 	case url == "":
-		return "", fmt.Errorf("%w: --database is empty; pass a URL, or leave the flag out to use GP_DATABASEURL", global.ErrUsage)
+		return "", global.Usagef("--database is empty; pass a URL, or leave the flag out to use GP_DATABASEURL")
 	case !namesDatabase(url):
-		return "", fmt.Errorf("%w: --database names only a server; add the database's name: postgres://USER:PASSWORD@HOST/DATABASE",
-			global.ErrUsage)
+		return "", global.Usagef("--database names only a server; add the database's name: postgres://USER:PASSWORD@HOST/DATABASE")
 	}
 	return url, nil
 }

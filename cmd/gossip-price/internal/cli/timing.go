@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -35,12 +34,10 @@ func (t *TimingFlags) Resolve() (store.Pace, error) {
 		return timing, nil
 	}
 	if given.Changed("interval") && (timing.Interval < time.Second || timing.Interval > day) {
-		return timing, fmt.Errorf("%w: --interval must be between 1s and 1d, got %s",
-			global.ErrUsage, timing.Interval)
+		return timing, global.Usagef("--interval must be between 1s and 1d, got %s", timing.Interval)
 	}
 	if timing.Heartbeat < 0 || timing.Heartbeat > 366*day {
-		return timing, fmt.Errorf("%w: --heartbeat must be between 0 and 366d, got %s",
-			global.ErrUsage, timing.Heartbeat)
+		return timing, global.Usagef("--heartbeat must be between 0 and 366d, got %s", timing.Heartbeat)
 	}
 	intervalIsSetting := !given.Changed("interval") && IsSet("GP_FETCHPRICEINTERVAL")
 	heartbeatIsSetting := !given.Changed("heartbeat") && IsSet("GP_DEVIATIONTHRESHOLD")

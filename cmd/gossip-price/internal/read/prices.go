@@ -1,7 +1,6 @@
 package read
 
 import (
-	"fmt"
 	"io"
 	"strconv"
 	"time"
@@ -67,8 +66,8 @@ func (p *pricesFlags) register(c *cobra.Command) {
 
 func runPrices(env *cli.Env, c *cobra.Command, flags *pricesFlags) error {
 	if c.Flags().Changed("url") && flags.follow {
-		return fmt.Errorf("%w: --follow reads the database, so it can't be used with --url; "+
-			"to follow a node, run: curl -N URL/v1/stream", global.ErrUsage)
+		return global.Usagef("--follow reads the database, so it can't be used with --url; " +
+			"to follow a node, run: curl -N URL/v1/stream")
 	}
 	request, err := flags.request(env, c, flags.at != "" || (flags.from != "" && !flags.follow))
 	if err != nil {

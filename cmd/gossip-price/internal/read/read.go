@@ -45,7 +45,7 @@ func (l *listFlags) register(c *cobra.Command, items string) {
 // request validates the flags. If a time bounds the list, --limit has no default.
 func (l *listFlags) request(env *cli.Env, c *cobra.Command, boundedByTime bool) (listing.Request, error) {
 	if l.limit < 1 {
-		return listing.Request{}, fmt.Errorf("%w: --limit must be at least 1, got %d", global.ErrUsage, l.limit)
+		return listing.Request{}, global.Usagef("--limit must be at least 1, got %d", l.limit)
 	}
 	since, until, err := input.Range(l.from, l.to, time.Now())
 	if err != nil {
