@@ -109,6 +109,9 @@ func (d *Deployed) fetchOnce(ctx context.Context, block *big.Int, pairs []price.
 	for i, status := range statuses {
 		into[i] = Stored{Paused: status.Paused, Cutoff: timeOf(status.ResumedAt), Feed: signing.Address(status.Feed)}
 		if status.Newest.Round > 0 {
+			if status.Newest.Price.Sign() == 0 { // the contract rejects such a price, and callers divide by it
+				return fmt.Errorf("read stored prices: the RPC reports a price of 0 for %s", pairs[i])
+			}
 			into[i].Price, into[i].Round = status.Newest.Price, timeOf(status.Newest.Round)
 			into[i].ObservedAt = time.UnixMilli(int64(status.Newest.ObservedAt))
 		}

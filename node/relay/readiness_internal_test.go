@@ -2,6 +2,7 @@ package relay
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -384,5 +386,29 @@ func TestJSONLogNamesThePayer(t *testing.T) {
 		w.start(func(o *Options) { o.Log = slog.New(slog.NewJSONHandler(log, nil)) })
 		w.wait(time.Second)
 		expectContains(w.t, log.String(), `"pays":"`+w.payers[0].Address().String()+`"`)
+	})
+}
+
+// The contract never stores a price of 0, so only a faulty provider reports one. The relay must not divide by it.
+func TestZeroPriceFromAFaultyProviderIsAReadError(t *testing.T) {
+	t.Parallel()
+	with(t, func(w *world) {
+		r := w.startReady()
+		selector := hexutil.Encode(crypto.Keccak256([]byte("status(string[])"))[:4])
+		r.rpc.set(on("eth_call", func(c *call) rpcResponse {
+			response := c.pass()
+			if !strings.Contains(string(c.Params[0]), selector) {
+				return response
+			}
+			var output hexutil.Bytes
+			w.check(json.Unmarshal(response.Result, &output))
+			clear(output[64:96]) // the first price follows the array's offset and length
+			return result(output)
+		}))
+		w.wait(idleInterval + 2*r.snapshot().deliveryTime)
+		r.expectNotReady("with a price of 0", "the RPC reports a price of 0 for ETH-USD")
+		r.rpc.set(passThrough)
+		w.wait(2 * idleInterval)
+		r.expectReady("after the provider has recovered")
 	})
 }
