@@ -83,16 +83,13 @@ func isRejection(err error) bool {
 	return err != nil && !unreachable && !errors.Is(err, ErrNoContract)
 }
 
-// entry is the contract's struct Entry.
-type entry struct {
-	Price      *big.Int
-	Round      uint64
-	ObservedAt uint64
-}
-
 // pairStatus is the contract's struct Status.
 type pairStatus struct {
-	Newest    entry
+	Newest struct {
+		Price      *big.Int
+		Round      uint64
+		ObservedAt uint64
+	}
 	Paused    bool
 	ResumedAt uint64
 	Feed      common.Address

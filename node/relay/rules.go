@@ -18,7 +18,7 @@ func (l *lane) readSettings(ctx context.Context) error {
 		return fmt.Errorf("read contract settings: %w", err)
 	}
 	defer l.settingsLock.Release(1)
-	settings, err := l.snapshot().contract.Settings(ctx, nil)
+	settings, err := l.snapshot().contract.Settings(ctx)
 	if err != nil {
 		return err
 	}
