@@ -76,7 +76,8 @@ type Prices struct {
 // is the time from a price's arrival to its deadline.
 func New(pairs []price.Pair, deliveryTime time.Duration) *Prices {
 	p := &Prices{
-		verifier:     newVerifier(),
+		// The verifier checks only IDs, proofs and signatures. Rules checks membership and quorum.
+		verifier:     consensus.NewVerifier(func(signing.Address) bool { return true }, 1),
 		byPair:       map[price.Pair][]Price{},
 		signed:       map[price.Pair][]Signed{},
 		outcomes:     map[price.Pair]map[string][]outcome{},
@@ -265,11 +266,6 @@ type Rules struct {
 	Contract   contracts.Settings
 	Roster     *roster.Roster // if nil, only the contract's signers are checked
 	RosterPath string         // for error messages
-}
-
-// newVerifier returns a verifier that checks only IDs, proofs and signatures. Rules checks membership and quorum.
-func newVerifier() *consensus.Verifier {
-	return consensus.NewVerifier(func(signing.Address) bool { return true }, 1)
 }
 
 // apply verifies a row and returns it with only the signatures that are valid for its round. Filtering is
