@@ -72,9 +72,12 @@ func (e *explanation) writeCalls(calls []admin.Call, withData bool) {
 	}
 }
 
-// writeData prints one line of hex data per transaction to stdout, for use in scripts. The explanation goes
-// to stderr.
-func writeData(env *cli.Env, text *explanation, transactions ...hexutil.Bytes) error {
+// writeResult prints result as JSON, or else one line of hex data per transaction to stdout, for use in scripts. The
+// explanation then goes to stderr.
+func writeResult(env *cli.Env, asJSON bool, result any, text *explanation, transactions ...hexutil.Bytes) error {
+	if asJSON {
+		return writeJSON(env, result)
+	}
 	_, _ = io.WriteString(env.Stderr, text.String()) // never fails
 	for _, data := range transactions {
 		if _, err := fmt.Fprintln(env.Stdout, data); err != nil {

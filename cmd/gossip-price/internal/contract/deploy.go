@@ -63,9 +63,6 @@ func deployContract(env *cli.Env, flags *deployFlags, source string) error {
 	if err != nil {
 		return err
 	}
-	if flags.json {
-		return writeJSON(env, d)
-	}
 	var text explanation
 	text.linef("GossipPrice for network %s: quorum %d of %d, maxAge %d s, owner %s",
 		d.Network, d.Quorum, len(d.Signers), d.MaxAge, d.Owner)
@@ -79,5 +76,5 @@ func deployContract(env *cli.Env, flags *deployFlags, source string) error {
 			"use the settings of 'org new --preset onchain'.", network.Round/time.Second)
 	}
 	text.writeWarnings(d.Warnings)
-	return writeData(env, &text, d.Data)
+	return writeResult(env, flags.json, d, &text, d.Data)
 }

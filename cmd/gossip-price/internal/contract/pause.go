@@ -141,9 +141,6 @@ func preparePause(ctx context.Context, flags *pairFlags, dir string, only bool) 
 
 // write prints a call, and the pairs' prices under a heading.
 func (p *pairFlags) write(env *cli.Env, call *admin.Pause, heading string) error {
-	if p.json {
-		return writeJSON(env, call)
-	}
 	var text explanation
 	switch len(call.Senders) {
 	case 0:
@@ -160,5 +157,5 @@ func (p *pairFlags) write(env *cli.Env, call *admin.Pause, heading string) error
 		}
 	}
 	text.writeWarnings(call.Warnings)
-	return writeData(env, &text, call.Data)
+	return writeResult(env, p.json, call, &text, call.Data)
 }

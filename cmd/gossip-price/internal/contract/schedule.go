@@ -39,13 +39,10 @@ from the contract's actual state.` + legacyHelp + networkHelp,
 		if err != nil {
 			return err
 		}
-		if *asJSON {
-			return writeJSON(env, map[string]any{"calls": calls})
-		}
 		var text explanation
 		text.writeWarnings(network.KeyWarnings(signing.Address{}, now))
 		text.writeCalls(calls, false)
-		return writeData(env, &text, admin.SendableData(calls)...)
+		return writeResult(env, *asJSON, map[string]any{"calls": calls}, &text, admin.SendableData(calls)...)
 	}
 	return c
 }
