@@ -135,7 +135,7 @@ func parseSettings(name, dir string, settings config.Defaults, pair price.Pair) 
 	}
 	switch {
 	case err != nil:
-		return s, fmt.Errorf("%w: %w", global.ErrUsage, err)
+		return s, global.Usagef("%w", err)
 	case pair == "" && len(s.Nodes.Pairs) > 1:
 		return s, global.Usagef("the network has %d pairs; name the recorded one with --pair", len(s.Nodes.Pairs))
 	case pair != "" && !slices.Contains(s.Nodes.Pairs, pair):

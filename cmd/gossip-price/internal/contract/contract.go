@@ -30,7 +30,7 @@ submit the data with cast, a wallet or a multisig.
 See docs/guides/contracts.md for a walkthrough.`,
 		// The default error would suggest the first subcommand alphabetically, but users start with deploy.
 		PreRunE: func(*cobra.Command, []string) error {
-			return fmt.Errorf("%w: missing subcommand; start with 'contract deploy DIR'", global.ErrUsage)
+			return global.Usagef("missing subcommand; start with 'contract deploy DIR'")
 		},
 	}
 	c.AddCommand(

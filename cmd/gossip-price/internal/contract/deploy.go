@@ -1,7 +1,6 @@
 package contract
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -54,7 +53,7 @@ func deployContract(env *cli.Env, flags *deployFlags, source string) error {
 		return err
 	}
 	if network.Name == "" {
-		return fmt.Errorf("%w: --network is required; use the nodes' GP_NETWORK", global.ErrUsage)
+		return global.Usagef("--network is required; use the nodes' GP_NETWORK")
 	}
 	if err := requireMaxAge(network); err != nil {
 		return err

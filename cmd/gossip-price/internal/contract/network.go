@@ -63,7 +63,7 @@ func (n *networkFlags) registerTarget(f *pflag.FlagSet) {
 func (n *networkFlags) read(source string, now time.Time) (admin.Network, error) {
 	network, err := n.readSource(source, now)
 	if err != nil {
-		return admin.Network{}, fmt.Errorf("%w: %w", global.ErrUsage, err)
+		return admin.Network{}, global.Usagef("%w", err)
 	}
 	_, err = os.Stat(source)
 	isList := err != nil // a list of addresses has no history, so it never explains the signers that it replaces
@@ -121,7 +121,7 @@ func readConfig(dir string) (cfg config.Config, err error) {
 	}
 	settings["GP_FEEDS"] = cmp.Or(os.Getenv("GP_FEEDS"), settings["GP_FEEDS"]) // the directory's may be a container's path
 	if cfg, err = config.Parse(settings); err != nil {
-		return cfg, fmt.Errorf("%w: %w", global.ErrUsage, err)
+		return cfg, global.Usagef("%w", err)
 	}
 	return cfg, nil
 }
@@ -155,8 +155,7 @@ func (n *networkFlags) checkSeconds(flag string, value, limit time.Duration) err
 // requireMaxAge returns a usage error if maxAge was not given and cannot be derived.
 func requireMaxAge(network admin.Network) error {
 	if network.MaxAge == 0 {
-		return fmt.Errorf("%w: --interval (the nodes' GP_FETCHPRICEINTERVAL) or --max-age is required",
-			global.ErrUsage)
+		return global.Usagef("--interval (the nodes' GP_FETCHPRICEINTERVAL) or --max-age is required")
 	}
 	return nil
 }

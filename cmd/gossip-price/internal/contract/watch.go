@@ -120,7 +120,7 @@ func (o *watchFlags) chooseFeeds(f *pflag.FlagSet) error {
 	if err != nil {
 		return err
 	} else if rpc == "" {
-		return fmt.Errorf("%w: %w", global.ErrUsage, errNoRPC)
+		return errNoRPC
 	}
 	needsContract := len(o.feeds) == 0 || f.Changed("owner") || f.Changed("guardian")
 	if o.Contract, err = chooseContract(f); err != nil && (needsContract || !errors.Is(err, errNoContract)) {

@@ -75,7 +75,7 @@ These settings apply as they do on a node:
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		minLevel, err := input.LogLevel(*level)
 		if err != nil {
-			return fmt.Errorf("%w: --log %q: %w", global.ErrUsage, *level, err)
+			return global.Usagef("--log %q: %w", *level, err)
 		}
 		if err := resolveDevnetPaths(&o); err != nil {
 			return err
@@ -132,38 +132,23 @@ func applyEnvironment(o *devnet.Options, hasPairs bool) error {
 
 // resolveDevnetPaths resolves the devnet's database URL and data directory.
 func resolveDevnetPaths(o *devnet.Options) (err error) {
-	o.Database, err = cli.ParseDatabase("--database", o.Database)
-	if err == nil && o.Database == "" {
-		o.Database, err = databaseFromSettings()
-	}
-	if err != nil {
-		return err
-	}
-	o.Data, err = devnetDir(o.Data)
-	return err
-}
-
-func databaseFromSettings() (string, error) {
-	url, err := config.DatabaseURL()
-	if err != nil {
-		return "", err
-	}
-	return cli.ParseDatabase("GP_DATABASEURL", url)
-}
-
-func devnetDir(flagValue string) (string, error) {
-	if strings.HasPrefix(flagValue, "~") { // shells don't expand the tilde in --data=~/net
-		if _, err := input.Path(flagValue); err != nil {
-			return "", fmt.Errorf("%w: --data %q: %w", global.ErrUsage, flagValue, err)
+	name := "--database"
+	if input.Trim(o.Database) == "" {
+		name = "GP_DATABASEURL"
+		if o.Database, err = config.DatabaseURL(); err != nil {
+			return err
 		}
 	}
-	if flagValue != "" {
-		return flagValue, nil
+	if o.Database, err = cli.ParseDatabase(name, o.Database); err != nil {
+		return err
 	}
-	dir := cli.DevnetDir()
-	if dir == "" {
-		return "", fmt.Errorf("%w: this user has no home directory; choose a data directory with --data",
-			global.ErrUsage)
+	if strings.HasPrefix(o.Data, "~") { // shells don't expand the tilde in --data=~/net
+		if _, err := input.Path(o.Data); err != nil {
+			return global.Usagef("--data %q: %w", o.Data, err)
+		}
 	}
-	return dir, nil
+	if o.Data = cmp.Or(o.Data, cli.DevnetDir()); o.Data == "" {
+		return global.Usagef("this user has no home directory; choose a data directory with --data")
+	}
+	return nil
 }

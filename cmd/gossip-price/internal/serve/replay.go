@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/global"
@@ -54,11 +53,7 @@ use. Point a node at it with GP_PRICEURL. Each source's API is served under
     --error bitstamp=451`,
 		RunE: func(c *cobra.Command, _ []string) error { return runReplay(c.Context(), env, &o) },
 	}
-	o.register(c.Flags())
-	return c
-}
-
-func (o *replayOptions) register(f *pflag.FlagSet) {
+	f := c.Flags()
 	cli.HostPortFlag(f, &o.addr, "addr", "127.0.0.1:8080", "listen on `HOST:PORT`")
 	f.StringVar(&o.file, "file", "", "CSV `FILE` of recorded prices, with time and close columns "+
 		"(default: Coinbase ETH-USD, November 2025)")
@@ -70,6 +65,7 @@ func (o *replayOptions) register(f *pflag.FlagSet) {
 	f.StringSliceVar(&o.status, "error", nil,
 		"make a source return an HTTP error; `NAME=STATUS`, such as gemini=429")
 	f.BoolVar(&o.json, "json", false, "print the URL as JSON once the server is listening")
+	return c
 }
 
 func runReplay(ctx context.Context, env *cli.Env, o *replayOptions) error {
@@ -96,12 +92,12 @@ func (o *replayOptions) open() (*source.Replay, error) {
 	for _, name := range input.List(strings.Join(o.also, ",")) {
 		pair, err := input.Pair(name)
 		if err != nil {
-			return nil, fmt.Errorf("%w: --also %q: %w", global.ErrUsage, name, err)
+			return nil, global.Usagef("--also %q: %w", name, err)
 		}
 		pairs = append(pairs, pair)
 	}
 	if o.step < time.Second {
-		return nil, fmt.Errorf("%w: --step must be at least 1s, got %s", global.ErrUsage, o.step)
+		return nil, global.Usagef("--step must be at least 1s, got %s", o.step)
 	}
 	faults := mock.Faults{}
 	err := cmp.Or(
