@@ -257,7 +257,7 @@ func (r *Rule) decideRequest(f Facts, d *Decision) {
 	d.decideAgainBy(attempt.nextRequest)
 }
 
-// decideCopies chooses the verdict. The cases are the rows of the table in rule 5.3, and the first that matches wins.
+// decideCopies chooses the verdict. It implements rule 5.3, and the first case that matches wins.
 func (r *Rule) decideCopies(f Facts, d *Decision) {
 	lastThird := f.End.Add(-f.End.Sub(f.Start) / 3)
 	switch {
