@@ -178,20 +178,11 @@ linters:
             *global, *price, *input, *engine, *roster, *signing, *wire, *gossip, *store, *config, *helpers,
             &repair github.com/gossip-price/gossip-price/node/repair,
           ]
-        status:
-          files: ["${base-path}/node/status/**", "!$test"]
+        membership:
+          files: ["${base-path}/node/membership/**", "!$test"]
           list-mode: lax
           deny: *others
-          allow: [
-            *global, *price, *input, *engine, *roster, *signing, *wire, *helpers,
-            github.com/gossip-price/gossip-price/consensus/store/stagger,
-            &status github.com/gossip-price/gossip-price/node/status,
-          ]
-        health:
-          files: ["${base-path}/node/health/**", "!$test"]
-          list-mode: lax
-          deny: *others
-          allow: [*global, *price, *input, *engine, *roster, *signing, *wire, *helpers, *status]
+          allow: [*global, *price, *input, *engine, *roster, *signing, *wire]
         fetch:
           files: ["${base-path}/node/fetch/**", "!$test"]
           list-mode: lax
@@ -206,14 +197,14 @@ linters:
           files: ["${base-path}/node/keep/**", "!$test"]
           list-mode: lax
           deny: *others
-          allow: [*global, *price, *input, *engine, *roster, *signing, *wire, *store, *helpers, *repair, *status]
+          allow: [*global, *price, *input, *engine, *roster, *signing, *wire, *store, *helpers, *repair]
         heartbeat:
           files: ["${base-path}/node/heartbeat/**", "!$test"]
           list-mode: lax
           deny: *others
           allow: [
-            *global, *price, *input, *engine, *roster, *signing, *wire, *gossip, *store, *config, *helpers, *status,
-            &health github.com/gossip-price/gossip-price/node/health,
+            *global, *price, *input, *engine, *roster, *signing, *wire, *gossip, *store, *config, *helpers,
+            &membership github.com/gossip-price/gossip-price/node/membership,
             &link github.com/gossip-price/gossip-price/node/link,
           ]
         sign:
@@ -221,19 +212,34 @@ linters:
           list-mode: lax
           deny: *others
           allow: [
-            *global, *price, *input, *engine, *roster, *signing, *wire, *gossip, *helpers, *key, *repair, *status,
+            *global, *price, *input, *engine, *roster, *signing, *wire, *gossip, *helpers, *key, *repair, *membership,
             *link,
             &fetch github.com/gossip-price/gossip-price/node/fetch,
             &keep github.com/gossip-price/gossip-price/node/keep,
             &heartbeat github.com/gossip-price/gossip-price/node/heartbeat,
           ]
+        # Monitoring starts here. It only reads, so no stage above may import one below.
+        status:
+          files: ["${base-path}/node/status/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [
+            *global, *price, *input, *engine, *roster, *signing, *wire, *store, *helpers, *membership, *fetch,
+            &status github.com/gossip-price/gossip-price/node/status,
+          ]
+        health:
+          files: ["${base-path}/node/health/**", "!$test"]
+          list-mode: lax
+          deny: *others
+          allow: [*global, *price, *input, *engine, *roster, *signing, *wire, *helpers, *membership, *fetch, *status]
         monitor:
           files: ["${base-path}/node/monitor/**", "!$test"]
           list-mode: lax
           deny: *others
           allow: [
             *global, *price, *input, *engine, *roster, *signing, *wire, *store, *config, *helpers, *key, *repair,
-            *status, *health, *fetch, *link, *keep,
+            *membership, *fetch, *link, *keep, *status,
+            &health github.com/gossip-price/gossip-price/node/health,
           ]
         api:
           files: ["${base-path}/node/api/**", "!$test"]
@@ -249,7 +255,7 @@ linters:
           list-mode: lax
           deny: *others
           allow: [
-            *global, *price, *input, *engine, *roster, *signing, *wire, *store, *helpers, *repair, *status, *keep,
+            *global, *price, *input, *engine, *roster, *signing, *wire, *store, *helpers, *repair, *membership, *status,
             *api,
           ]
         node:
@@ -258,7 +264,7 @@ linters:
           deny: *others
           allow: [
             *global, *price, *input, *engine, *roster, *signing, *wire, *source, *gossip, *store, *config, *helpers,
-            *key, *repair, *status, *health, *fetch, *link, *keep, *heartbeat, *api,
+            *key, *repair, *membership, *fetch, *link, *keep, *heartbeat, *status, *health, *api,
             github.com/gossip-price/gossip-price/node/sign,
             github.com/gossip-price/gossip-price/node/monitor,
             github.com/gossip-price/gossip-price/node/query,

@@ -197,6 +197,7 @@ func (e *Engine) Certified(c *Certificate) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.ledger.close(c)
+	e.noteOwnHistory(c)
 }
 
 // Forget undoes Certified for a certificate that does not have a quorum under a new roster. If its round is

@@ -44,6 +44,9 @@ type Engine struct {
 	// dropped from attempts.
 	lastObserved *attempt
 	load         Load
+	// These decide which pairs the node renews; see renewal.go.
+	lastUnrecorded Round
+	isUnclean      bool
 }
 
 // attempt is the node's state for one attempt.

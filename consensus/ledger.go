@@ -94,10 +94,11 @@ func (l *ledger) reopen(c *Certificate) {
 	}
 }
 
-// lastPrice returns the most recent certified price of a pair, which must be in GP_PAIRS.
 func (l *ledger) lastPrice(pair price.Pair) LastPrice {
-	i, _ := slices.BinarySearch(l.pairs, pair)
-	return l.last[i]
+	if i, found := slices.BinarySearch(l.pairs, pair); found {
+		return l.last[i]
+	}
+	return LastPrice{}
 }
 
 // pruneRounds drops the outcomes of rounds that are not needed.

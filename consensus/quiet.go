@@ -11,6 +11,13 @@ type LastPrice struct {
 	Price price.Price
 }
 
+// LastPrice returns a pair's most recent certified price. It is zero if there is none, or if the pair isn't in GP_PAIRS.
+func (e *Engine) LastPrice(pair price.Pair) LastPrice {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.ledger.lastPrice(pair)
+}
+
 // Quiet is a pair that needed no certificate in an attempt, because its price was not due.
 type Quiet struct {
 	Pair   price.Pair

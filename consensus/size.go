@@ -23,8 +23,7 @@ func (e *Engine) withoutOversized(t *attempt, all []*Observation, pairs []price.
 	kept := all
 	for _, long := range e.oversized(all) {
 		rest := slices.DeleteFunc(slices.Clone(kept), func(o *Observation) bool { return o == long })
-		due, _ := e.dueAndQuietPairs(t, rest)
-		if containsAll(due, pairs) {
+		if containsAll(e.pairsToPropose(t, rest), pairs) {
 			kept = rest
 		}
 	}

@@ -44,7 +44,7 @@ func listPairs(cfg config.Config, order []price.Pair) []price.Pair {
 }
 
 // MadeUp reports whether the node's source generates synthetic prices for a pair.
-func (n *Node) MadeUp(pair price.Pair) bool { return n.fetches.IsSynthetic(pair) }
+func (n *Node) MadeUp(pair price.Pair) bool { return n.sources.IsSynthetic(pair) }
 
 // Inputs returns what each pair is derived from. The caller must not modify the result.
 func (n *Node) Inputs() price.Inputs { return n.inputs }

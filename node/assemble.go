@@ -8,6 +8,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/consensus/store/stagger"
 	"github.com/gossip-price/gossip-price/consensus/store/writer"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
@@ -62,13 +63,13 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	}
 	n.janitor = &keep.Janitor{Env: env, Journal: n.Journal, Prices: n.Prices, KnownPeers: n.link.Network.Known}
 	n.heartbeats = heartbeat.NewSender(heartbeat.Parts{
-		Env:     env,
-		Version: parts.Version,
-		Members: m.members,
-		History: m.history,
-		Link:    n.link,
-		Writer:  n.Writer,
-		Direct:  direct,
+		Env:      env,
+		Version:  parts.Version,
+		Members:  m.members,
+		Received: m.history.Received,
+		Link:     n.link,
+		Writer:   n.Writer,
+		Direct:   direct,
 	})
 	n.addRepair(env)
 	n.addSigning(env, openSource(ctx, env, m, n.series, parts.Source, opened), announcer)
@@ -81,7 +82,6 @@ func (n *Node) addStoring(env environment.Env, s stores, a *announcer) {
 		Env:            env,
 		Journal:        s.journal,
 		Attestations:   s.attestations,
-		Renewal:        n.renewal,
 		Engine:         n.core.Engine,
 		Announce:       a.announceSigned,
 		WakeSigner:     n.core.Changed,
@@ -102,7 +102,7 @@ func (n *Node) addStoring(env environment.Env, s stores, a *announcer) {
 		FlushInterval: env.Config.FlushInterval,
 		Journal:       s.journal,
 		Prices:        s.prices,
-		Schedule:      n.members,
+		Schedule:      stagger.Schedule{Policy: env.Policy, Self: env.Address(), Members: n.members},
 		Now:           env.Now,
 		Log:           env.Log,
 		Stored:        a.announceStored,
@@ -164,8 +164,6 @@ func (n *Node) addSigning(env environment.Env, source Source, a *announcer) {
 		Core:       n.core,
 		Source:     source,
 		Averages:   n.averages,
-		Renewal:    n.renewal,
-		History:    n.history,
 		Members:    n.members,
 		Link:       n.link,
 		Keeper:     n.keeper,
@@ -184,18 +182,20 @@ func (n *Node) addMonitoring(ctx context.Context, env environment.Env, parts Par
 		Engine:  n.Engine,
 		Gauge:   n.core.Gauge,
 		History: n.history,
-		Fetches: n.fetches,
+		Sources: n.sources,
 		Keeper:  n.keeper,
 		Janitor: n.janitor,
 		Writer:  n.Writer,
 		Gaps:    n.Gaps,
 		Loader:  n.loader,
 		Syncer:  n.Syncer,
+
+		KnowsOfPrice: n.knowsOfPrice,
 	}
 	n.facts.ExcuseStart(ctx)
 	n.monitor = monitor.New(env, n.link, n.members, n.facts.Complete)
 	n.Board = n.monitor.Board
-	n.heartbeats.ReportFitness(n.Ready(), n.observer.HasTestedSources())
+	n.heartbeats.SetBlockedBy(monitor.BlockedBy(n.Ready(), n.observer.HasTestedSources()))
 	n.page = dashboard.New(n, dashboard.Options{Version: parts.Version, RosterFile: parts.ExampleRoster})
 	n.metrics.Watch(n.Board, n.link.Network)
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
 	"github.com/gossip-price/gossip-price/node/link"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/node/monitor"
-	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // Bootstrap is a bootstrap node: a DHT server that gossip nodes use to discover each other. It doesn't fetch,
@@ -49,7 +49,7 @@ func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 		return nil, errors.Join(err, opened.closeAll())
 	}
 	// A bootstrap node receives no status heartbeats, so with a roster it would report every member as offline.
-	withoutRoster := members.New(consensus.Policy{Network: cfg.Network}, env.Address())
+	withoutRoster := membership.New(consensus.Policy{Network: cfg.Network}, env.Address())
 	b := &Bootstrap{env: env, link: joined, opened: opened}
 	b.monitor = monitor.New(env, joined, withoutRoster, func(s *health.Snapshot) { s.Peers = len(joined.Network.Peers()) })
 	b.Board = b.monitor.Board

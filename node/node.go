@@ -153,7 +153,7 @@ func (n *Node) applyRoster() {
 
 // reportChanges sends a status heartbeat if the other members must know of a change before the next one is due.
 func (n *Node) reportChanges(failing []health.Check) {
-	n.heartbeats.ReportFitness(failing, n.observer.HasTestedSources())
+	n.heartbeats.SetBlockedBy(monitor.BlockedBy(failing, n.observer.HasTestedSources()))
 	n.heartbeats.CheckHearing(n.link.Connected())
 }
 

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/store"
@@ -27,7 +26,7 @@ func openSource(ctx context.Context, env environment.Env, m memory, series *stor
 	market := fetch.Market(env.Config, env.Now, func(name string, answers int, err error) {
 		env.Log.Debug("source queried", "source", name, "answers", answers, "err", err)
 		m.metrics.CountRequest(name, answers, err)
-		m.fetches.RecordRequest(name, err)
+		m.sources.RecordRequest(name, err)
 	})
 	market.Admit = func(isRecorded bool) error { return m.guard.admit(context.WithoutCancel(ctx), isRecorded) }
 	if env.Config.Feeds != nil { // otherwise no pair can be halted
@@ -54,7 +53,9 @@ func lastSigned(ctx context.Context, env environment.Env, m memory, series *stor
 		stored[ticker.Pair] = ticker.Newest.Time
 	}
 	return func(pair price.Pair) time.Time {
-		latest, _ := m.history.Latest(pair, env.Now())
-		return slices.MaxFunc([]time.Time{stored[pair], latest.RoundTime.Time}, time.Time.Compare)
+		if round := m.core.Engine.LastPrice(pair).Round; round != 0 && round.Start().After(stored[pair]) {
+			return round.Start()
+		}
+		return stored[pair]
 	}
 }

@@ -14,11 +14,11 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/environment"
 	"github.com/gossip-price/gossip-price/node/keep"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
-	"github.com/gossip-price/gossip-price/node/monitor"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/node/repair/finality"
 	"github.com/gossip-price/gossip-price/node/sign"
 	"github.com/gossip-price/gossip-price/node/status/history"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 // stores holds a node's persistent state.
@@ -32,12 +32,11 @@ type stores struct {
 // memory is the in-memory state that a node's components share. Each field is safe for concurrent use.
 type memory struct {
 	core          *sign.Core
-	renewal       *finality.Renewal
 	rosterChanged chan struct{} // capacity 1; wakes the reconciler
-	members       *members.Members
+	members       *membership.Members
 	history       *history.History
 	averages      *average.Averages
-	fetches       *monitor.Fetches
+	sources       *sources.Tracker
 	guard         *guard
 	feed          *api.Feed
 	metrics       *metrics.Metrics
@@ -51,7 +50,10 @@ func (m *memory) forget(list []*consensus.Certificate) {
 }
 
 // Recorded reports whether the node's source or its history has recorded prices.
-func (m *memory) Recorded() bool { return m.guard.isTrial.Load() || m.fetches.IsReplay() }
+func (m *memory) Recorded() bool { return m.guard.isTrial.Load() || m.sources.Latest().Recorded }
+
+// knowsOfPrice reports whether the node has ever seen a signed price.
+func (m *memory) knowsOfPrice() bool { return m.restored != 0 || len(m.history.LastRounds()) > 0 }
 
 // openStores opens the journal and, if prices is nil, the database.
 func openStores(ctx context.Context, env environment.Env, prices store.Prices, opened *closer) (stores, error) {
@@ -89,18 +91,22 @@ func openAttestations(env environment.Env, opened *closer) *finality.Record {
 
 // restoreMemory creates the in-memory state and seeds it with the journal's latest certificates.
 func restoreMemory(ctx context.Context, env environment.Env, s stores, registerer prometheus.Registerer) (memory, error) {
-	others := members.New(env.Policy, env.Address())
+	others := membership.New(env.Policy, env.Address())
 	env.Policy.OtherLimits = others.OtherLimits
 	m := memory{
 		core:          sign.NewCore(env),
 		rosterChanged: make(chan struct{}, 1),
 		members:       others,
 		history:       history.NewWithClock(env.Policy, env.Address(), env.Now),
-		fetches:       monitor.NewFetches(env),
+		sources:       sources.NewTracker(env.Policy),
 	}
-	certificates, newest, err := keep.Restore(ctx, env, s.journal, m.core.Engine, m.history)
+	restored, newest, err := keep.Restore(ctx, env, s.journal, s.attestations, m.core.Engine)
 	if err != nil {
 		return memory{}, err
+	}
+	for _, kept := range restored {
+		m.history.Certified([]*consensus.Certificate{kept.Certificate})
+		m.history.Stored(history.StoredPrices(kept))
 	}
 	m.guard = &guard{stores: s, env: env, isNew: newest == 0, stop: func(error) {}}
 	if err := m.guard.open(ctx); err != nil {
@@ -111,7 +117,6 @@ func restoreMemory(ctx context.Context, env environment.Env, s stores, registere
 		env.Log.Warn("failed to record round length", "err", err) // not fatal, so a node can start on a full disk
 	}
 	m.restored, m.averages = newest, average.New(env, cadences)
-	m.renewal = finality.NewRenewal(m.core.Engine, env.Address(), s.attestations, certificates)
 	m.feed, m.metrics = api.NewFeed(env.Now(), m.Recorded), newMetrics(env, registerer)
 	return m, nil
 }

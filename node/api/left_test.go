@@ -19,6 +19,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/message"
 )
@@ -68,7 +69,7 @@ func (m *member) Departure() *health.Check {
 	if m.connected.Load() {
 		connected = m.policy.Roster[1:2]
 	}
-	s.Network = members.New(s.Policy, s.Self).Network(s.Now, connected)
+	s.Network = members.Describe(membership.New(s.Policy, s.Self).Survey(s.Now, connected))
 	return health.Judge(s, nil).Departure
 }
 

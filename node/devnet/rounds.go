@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 const (
@@ -61,7 +62,7 @@ type outcome struct {
 	verdicts []*agreement.Verdict // sorted by pair
 	prices   []string             // the signed prices, such as "ETH-USD 3172.9"
 	halted   []string
-	sources  []history.PairSources
+	sources  []sources.PairSources
 }
 
 // read collects a round's verdicts, and reports whether all of them are conclusive.

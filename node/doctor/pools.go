@@ -6,7 +6,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 // reviewPools returns a line with the depth of each pool that has given a price, and warnings about their settings.
@@ -38,7 +38,7 @@ type remediable interface {
 // pools, the price check fails.
 func (e *examination) warnOfSilentPools(quotes []price.Quote) (warnings []health.Check) {
 	reported := map[string]bool{}
-	for _, q := range history.WithLegs(quotes) {
+	for _, q := range sources.WithLegs(quotes) {
 		for _, s := range q.Sources {
 			custom := e.cfg.Feeds.Source(s.Source)
 			isPool := custom != nil && custom.Pool != nil

@@ -22,7 +22,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/fetch"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/offline"
-	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 // checkSources fetches all pairs once, and lists each source's response.
@@ -72,7 +72,7 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 		warnings = slices.Insert(warnings, 0, few)
 	}
 	checks := append([]health.Check{check, health.JudgeOne("live_prices", snapshot)}, mergeWarnings(warnings)...)
-	if snapshot.Caps = history.DescribeCaps(quotes); len(snapshot.Caps) > 0 {
+	if snapshot.Caps = sources.DescribeCaps(quotes); len(snapshot.Caps) > 0 {
 		checks = append(checks, health.JudgeOne("caps", snapshot))
 	}
 	return checks
@@ -93,8 +93,8 @@ func mergeWarnings(warnings []health.Check) []health.Check {
 
 // matching returns the pairs and legs with a finding. It omits a leg whose pair has the same finding.
 func matching(quotes []price.Quote, hasFinding func(price.Quote) bool) []price.Quote {
-	found := slices.DeleteFunc(slices.Clone(history.WithLegs(quotes)), func(q price.Quote) bool { return !hasFinding(q) })
-	return history.OncePerPair(found, func(q price.Quote) price.Pair { return q.Pair })
+	found := slices.DeleteFunc(slices.Clone(sources.WithLegs(quotes)), func(q price.Quote) bool { return !hasFinding(q) })
+	return sources.OncePerPair(found, func(q price.Quote) price.Pair { return q.Pair })
 }
 
 // isNewNode reports whether the node has never started, or is running with neither a fetched nor a stored price.
@@ -114,14 +114,14 @@ func (e *examination) isNewNode(ctx context.Context) bool {
 // listResponses returns lines with each source's response for the culprit of a problem, and for the other pairs.
 func (e *examination) listResponses(quotes []price.Quote, culprit price.Pair) (ofCulprit, ofOthers string) {
 	var first, others strings.Builder
-	all := history.WithLegs(quotes)
+	all := sources.WithLegs(quotes)
 	for i, q := range all {
 		if i >= len(quotes) && slices.ContainsFunc(all[:i], func(listed price.Quote) bool { return isSame(listed, q) }) {
 			continue
 		}
 		// A leg needs its full name only to tell it from a pair above.
-		pair := history.PairOf(q.Pair)
-		if !slices.ContainsFunc(all[:i], func(listed price.Quote) bool { return history.PairOf(listed.Pair) == pair }) {
+		pair := sources.PairOf(q.Pair)
+		if !slices.ContainsFunc(all[:i], func(listed price.Quote) bool { return sources.PairOf(listed.Pair) == pair }) {
 			q.Pair = pair
 		}
 		list, outcome := &others, "has no price"
@@ -131,7 +131,7 @@ func (e *examination) listResponses(quotes []price.Quote, culprit price.Pair) (o
 		if !q.Price.IsZero() {
 			outcome = "is " + q.Price.String()
 		}
-		fmt.Fprintf(list, "\n%s %s\n  %s", q.Pair, outcome, history.SourcesOf(q, e.cfg.MaxDeviation).Join("\n  "))
+		fmt.Fprintf(list, "\n%s %s\n  %s", q.Pair, outcome, sources.SourcesOf(q, e.cfg.MaxDeviation).Join("\n  "))
 	}
 	return first.String(), others.String()
 }
@@ -150,7 +150,7 @@ func isSame(a, b price.Quote) bool {
 	sameSource := func(a, b price.SourcePrice) bool {
 		return a.Source == b.Source && (a.Conversion == nil) == (b.Conversion == nil)
 	}
-	return history.PairOf(a.Pair) == history.PairOf(b.Pair) && a.Price == b.Price &&
+	return sources.PairOf(a.Pair) == sources.PairOf(b.Pair) && a.Price == b.Price &&
 		slices.EqualFunc(a.Sources, b.Sources, sameSource)
 }
 
@@ -160,11 +160,11 @@ func (e *examination) adviseBounds(quotes []price.Quote) []health.Check {
 	limits := e.cfg.Feeds.Limits()
 	isUnguarded := func(q price.Quote) bool {
 		hasCap := limits[q.Pair].Cap.IsSet() // never for a leg, which has a name of its own
-		return e.cfg.Feeds != nil && len(q.Sources) == 1 && !hasCap && !e.cfg.Feeds.HasBounds(history.PairOf(q.Pair), q.Sources[0].Source)
+		return e.cfg.Feeds != nil && len(q.Sources) == 1 && !hasCap && !e.cfg.Feeds.HasBounds(sources.PairOf(q.Pair), q.Sources[0].Source)
 	}
 	var pairs, additions []string
 	for _, q := range matching(quotes, isUnguarded) {
-		sole, key, p := q.Sources[0], "pairs."+string(history.PairOf(q.Pair)), q.Price
+		sole, key, p := q.Sources[0], "pairs."+string(sources.PairOf(q.Pair)), q.Price
 		if custom := e.cfg.Feeds.Source(sole.Source); sole.Conversion != nil && custom != nil && custom.Pair != "" {
 			key, p = "sources."+sole.Source, sole.Conversion.Price // a rate's bounds needn't allow for the leg's moves
 		}
@@ -177,7 +177,7 @@ func (e *examination) adviseBounds(quotes []price.Quote) []health.Check {
 	names := health.Named(pairs, ", ")
 	return withAdvice(warned("sources", "only one source and no max or cap: %s", names),
 		"If that source returns a wrong price, this node signs it.",
-		"Nothing would stop a wrong price. A max stops the pair, and a cap keeps it at the limit."+history.LegHint(names)+
+		"Nothing would stop a wrong price. A max stops the pair, and a cap keeps it at the limit."+sources.LegHint(names)+
 			" A min would freeze a falling price. Add a limit to the feeds file, as low as the asset allows:\n  "+health.Named(additions, "\n  "))
 }
 
@@ -192,17 +192,17 @@ func exampleBounds(p price.Price) string {
 }
 
 // soleSources returns the sources that were alone in pricing a pair that has several sources.
-func soleSources(quotes []price.Quote) (states []history.SourceState) {
+func soleSources(quotes []price.Quote) (states []sources.State) {
 	pairs := map[string][]price.Pair{}
-	for _, q := range history.WithLegs(quotes) {
+	for _, q := range sources.WithLegs(quotes) {
 		priced := slices.DeleteFunc(slices.Clone(q.Sources), func(s price.SourcePrice) bool { return s.Price.IsZero() })
 		if !q.Price.IsZero() && len(priced) == 1 && len(q.Sources) > 1 {
 			pairs[priced[0].Source] = append(pairs[priced[0].Source], q.Pair)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(pairs)) {
-		alone := history.OncePerPair(pairs[name], func(pair price.Pair) price.Pair { return pair })
-		states = append(states, history.SourceState{Source: name, Unconfirmed: health.Named(alone, ", ")})
+		alone := sources.OncePerPair(pairs[name], func(pair price.Pair) price.Pair { return pair })
+		states = append(states, sources.State{Source: name, Unconfirmed: health.Named(alone, ", ")})
 	}
 	return states
 }

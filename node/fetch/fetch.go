@@ -4,6 +4,7 @@ package fetch
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -57,6 +58,22 @@ func (f Result) ToPublish() []price.Quote {
 		return f.Quotes
 	}
 	return slices.DeleteFunc(slices.Clone(f.Quotes), func(q price.Quote) bool { return hasPair(f.Tested, q.Pair) })
+}
+
+// Missing returns the sorted pairs that got no usable response.
+func (f Result) Missing() []price.Pair { return Missing(Without(f.Pairs, f.Old), f.Responses) }
+
+// Missing returns the pairs for which no quote has a price or reports a halt.
+func Missing(pairs []price.Pair, quotes []price.Quote) []price.Pair {
+	// Fast path: quotes usually arrive in the order of the pairs, which avoids building a map.
+	for len(pairs) > 0 && len(quotes) > 0 && quotes[0].Pair == pairs[0] && !quotes[0].Price.IsZero() {
+		pairs, quotes = pairs[1:], quotes[1:]
+	}
+	isUsable := make(map[price.Pair]bool, len(quotes))
+	for i := range quotes {
+		isUsable[quotes[i].Pair] = !quotes[i].Price.IsZero() || errors.Is(quotes[i].Err, price.ErrHalted)
+	}
+	return slices.DeleteFunc(slices.Clone(pairs), func(pair price.Pair) bool { return isUsable[pair] })
 }
 
 // Prices collects the source's responses until the deadline. For an average, it queries the source for the base.

@@ -17,6 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 	"github.com/gossip-price/gossip-price/test/message"
 )
 
@@ -25,7 +26,7 @@ import (
 func TestAdviceMatchesCause(t *testing.T) {
 	t.Parallel()
 	type snapshot = health.Report
-	source := func(state history.SourceState) func(*snapshot) {
+	source := func(state sources.State) func(*snapshot) {
 		state.Source = "kraken"
 		return func(s *snapshot) { s.Sources[1] = state }
 	}
@@ -76,9 +77,9 @@ func TestAdviceMatchesCause(t *testing.T) {
 			"GP_MEDIANTOLERANCE":        responses(coinbase, quoted("kraken", "4000")),
 		},
 		"sources": {
-			"fewer sources":    source(history.SourceState{Rounds: 9, Distance: 30_000, Problem: "no price for BTC-USD", Missing: true}),
-			"sources disagree": source(history.SourceState{Rounds: 3, Distance: 30_000, Problem: "ETH-USD is 3% away"}),
-			"stale":            source(history.SourceState{Frozen: "unchanged"}),
+			"fewer sources":    source(sources.State{Rounds: 9, Distance: 30_000, Problem: "no price for BTC-USD", Missing: true}),
+			"sources disagree": source(sources.State{Rounds: 3, Distance: 30_000, Problem: "ETH-USD is 3% away"}),
+			"stale":            source(sources.State{Frozen: "unchanged"}),
 		},
 		"live_prices": {
 			"GP_PRICEURL":   func(s *snapshot) { s.Source.Recorded = true },

@@ -10,7 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 )
 
 const (
@@ -156,7 +156,7 @@ func blameKnownCause(r *Report, v result) result {
 // another fault resets the count. Halted pairs are left out.
 func checkQuorumReached(r *Report) result {
 	// Allow for signatures that are still in flight when a round ends.
-	running := r.Policy.RoundAt(r.Now.Add(-r.Policy.ClockSkew - members.MinSkew))
+	running := r.Policy.RoundAt(r.Now.Add(-r.Policy.ClockSkew - membership.MinSkew))
 	halted, _ := r.haltedPairs()
 	active := len(r.Policy.Pairs) - len(halted)
 	var newest consensus.Round
@@ -266,7 +266,7 @@ func checkClock(r *Report) result {
 		side = "behind"
 	}
 	found := fmt.Sprintf("this node's clock is %s %s the median of %d other members", offset, side, clock.Compared)
-	allowed := max(r.Policy.ClockSkew, members.MinSkew)
+	allowed := max(r.Policy.ClockSkew, membership.MinSkew)
 	switch {
 	case offset > allowed && !r.Own.Included:
 		return failing("%s (limit %s)", found, allowed)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 func checkPrice(r *Report) result {
@@ -136,14 +136,14 @@ func checkSources(r *Report) result {
 				"No other source would catch a wrong price.")
 			remedies = append(remedies,
 				"Give the pair a second working source. To accept a single one, list only that in the pair's GP_FEEDS entry."+
-					history.LegHint(source.Unconfirmed))
+					sources.LegHint(source.Unconfirmed))
 		}
 	}
 	if len(r.Thin) > 0 { // first, because a list of failing sources would bury it
 		details = slices.Insert(details, 0, describeThin(r.Thin))
 		meanings = slices.Insert(meanings, 0, "A pair with so few sources may get no price in a crash.")
 		remedies = slices.Insert(remedies, 0, "Restore the pair's failing sources, or add others to GP_SOURCES or its "+
-			"GP_FEEDS entry. To accept the few that it has, list only those in that entry."+history.LegHint(details[0]))
+			"GP_FEEDS entry. To accept the few that it has, list only those in that entry."+sources.LegHint(details[0]))
 	}
 	if len(details) == 0 {
 		return ok("%s, no persistent problems%s", global.Plural(len(r.Sources), "source"), limited)
@@ -159,7 +159,7 @@ func describeThin(quotes []price.Quote) string {
 		pairs = append(pairs, quotes[i].Pair)
 	}
 	var priced []string
-	for _, answer := range history.SourcesOf(quotes[0], 0).Answers {
+	for _, answer := range sources.SourcesOf(quotes[0], 0).Answers {
 		if answer.Price != nil {
 			priced = append(priced, answer.Label())
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
@@ -35,7 +36,7 @@ func (n *Network) addDoubts(f *finder, suspects [][]*agreement.Verdict) {
 			n.Mismatched++
 		}
 	}
-	if next := n.Roster.Next; next != nil && !next.Round.After(n.Time.Add(members.Horizon)) {
+	if next := n.Roster.Next; next != nil && !next.Round.After(n.Time.Add(membership.Horizon)) {
 		lost := f.countDependable(n.Members, next.Leaving) - f.countDependable(n.Joining, next.Joining)
 		n.changeCost = max(0, next.Quorum-n.Roster.Quorum+lost)
 	}

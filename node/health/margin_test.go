@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/members"
 	"github.com/gossip-price/gossip-price/test/message"
@@ -30,7 +31,7 @@ const (
 // and separate their pairs' outcomes with commas.
 func network(offline string, rounds ...string) health.Network {
 	var n health.Network
-	n.Network = members.Network{Interval: time.Minute, Self: signing.Address{'a'}, Names: roster.Names{}, Roster: members.RosterStatus{Quorum: 3}}
+	n.Network = members.Network{Interval: time.Minute, Self: signing.Address{'a'}, Names: roster.Names{}, Roster: membership.RosterStatus{Quorum: 3}}
 	policy := consensus.Policy{Interval: time.Minute, Quorum: 3, MaxDeviation: 10_000}
 	for _, name := range []byte("abcd") {
 		address := signing.Address{name}
@@ -147,7 +148,7 @@ func TestDoubtsLowerTheMarginOnlyToZero(t *testing.T) {
 	t.Parallel()
 	n := network("", healthy)
 	for i := range n.Members {
-		n.Duplicates = append(n.Duplicates, members.Duplicate{Address: n.Members[i].Address})
+		n.Duplicates = append(n.Duplicates, membership.Duplicate{Address: n.Members[i].Address})
 		want := fmt.Sprintf("but %d may miss the next round: a is running twice", i+1)
 		if got := judged(n).Margin; got.Failures != 0 || !message.Mentions(got.Text, want) {
 			t.Errorf("got %+v, want 0 failures and %q", got, want)

@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
@@ -168,7 +169,7 @@ func (f *finder) examineClock(m *members.Member) {
 		return
 	}
 	offset := time.Duration(*m.ClockOffset+*own.Offset) * time.Millisecond
-	if offset.Abs() <= max(f.Policy.ClockSkew, members.MinSkew) {
+	if offset.Abs() <= max(f.Policy.ClockSkew, membership.MinSkew) {
 		return
 	}
 	direction := "behind"

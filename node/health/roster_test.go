@@ -8,13 +8,13 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 )
 
 // After a roster change, a node without peers stays ready for one hour.
 func TestRosterGraceLastsOneHour(t *testing.T) {
 	t.Parallel()
-	for _, state := range []members.RosterStatus{{Outvoted: true}, {Left: consensus.Time{Time: now()}}} {
+	for _, state := range []membership.RosterStatus{{Outvoted: true}, {Left: consensus.Time{Time: now()}}} {
 		synctest.Test(t, func(t *testing.T) {
 			s := healthyNode()
 			s.Peers = 0

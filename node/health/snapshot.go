@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 // Snapshot holds the facts about a node at one moment. The node fills it in from memory, without any I/O.
@@ -36,10 +37,10 @@ type Snapshot struct {
 	Excused    consensus.Round                // the node's first start since it last saw a quorum
 	Own        history.Own                    // History.Own
 	Source     Source
-	Sources    []history.SourceState // History.Sources
-	Thin       []price.Quote         // History.Thin
-	Caps       []string              // History.Caps
-	Loading    bool                  // the averages still await the journal, the database, or a first catch-up with a peer
+	Sources    []sources.State // Tracker.States
+	Thin       []price.Quote   // Tracker.Thin
+	Caps       []string        // sources.DescribeCaps
+	Loading    bool            // the averages still await the journal, the database, or a first catch-up with a peer
 
 	RosterErr  error    // why the GP_SIGNERS file could not be applied
 	Journal    error    // why the journal can't be written, such as a full or hung disk

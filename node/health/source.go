@@ -10,10 +10,11 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/fetch"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
-// Source is the result of the node's latest price fetch.
+// Source summarizes the latest response for each pair.
 type Source struct {
 	Fetched time.Time    // when the fetch finished; zero before the first one
 	Prices  int          // number of pairs with a price
@@ -30,33 +31,21 @@ type Source struct {
 func SourceOf(
 	policy *consensus.Policy, now time.Time, pairs []price.Pair, quotes []price.Quote, err error,
 ) Source {
-	missing := withoutPrice(pairs, quotes)
-	prices := len(pairs) - len(missing)
-	recorded := false
-	halted := map[price.Pair]bool{}
+	source := Source{Fetched: now, Missing: fetch.Missing(pairs, quotes), Err: err}
 	for i := range quotes {
-		recorded = recorded || quotes[i].Recorded
-		if errors.Is(quotes[i].Err, price.ErrHalted) {
-			halted[quotes[i].Pair] = true
-		}
-	}
-	missing = slices.DeleteFunc(missing, func(pair price.Pair) bool { return halted[pair] })
-	for i := range quotes {
-		switch q := &quotes[i]; {
-		case len(missing) == 0 || q.Pair != missing[0]:
+		q := &quotes[i]
+		source.Recorded = source.Recorded || q.Recorded
+		switch {
+		case !q.Price.IsZero():
+			source.Prices++
+		case len(source.Missing) == 0 || q.Pair != source.Missing[0]:
 		case q.Average != nil:
-			err = newAverageError(q, quotes, policy.MaxDeviation)
+			source.Err = newAverageError(q, quotes, policy.MaxDeviation)
 		case len(q.Sources) > 0:
-			err = newQuoteError(q, quotes, policy.MaxDeviation)
+			source.Err = newQuoteError(q, quotes, policy.MaxDeviation)
 		}
 	}
-	return Source{
-		Fetched:  now,
-		Prices:   prices,
-		Missing:  missing,
-		Err:      err,
-		Recorded: recorded,
-	}
+	return source
 }
 
 // quoteError lists each source's response for a pair that got no price.
@@ -75,7 +64,7 @@ type remediable interface {
 
 // newQuoteError explains why q, one of the quotes of a fetch, has no price.
 func newQuoteError(q *price.Quote, quotes []price.Quote, maxDeviation uint64) error {
-	responses := history.SourcesOf(*q, maxDeviation)
+	responses := sources.SourcesOf(*q, maxDeviation)
 	var failed, remedies []string
 	var noLeg price.Pair
 	var skipped, unlisted bool
@@ -115,7 +104,7 @@ func newQuoteError(q *price.Quote, quotes []price.Quote, maxDeviation uint64) er
 	if skipped {
 		remedies = append(remedies, "Reduce GP_PAIRS, or use sources that return many pairs in one request.")
 	}
-	disagree := slices.ContainsFunc(responses.Answers, func(a history.SourceAnswer) bool { return a.Far })
+	disagree := slices.ContainsFunc(responses.Answers, func(a sources.SourceAnswer) bool { return a.Far })
 	if disagree && slices.ContainsFunc(q.Sources, func(s price.SourcePrice) bool { return s.Reused && s.Err == nil }) {
 		remedies = append(remedies, "The sources disagree, and a response is being reused. If the market has moved, "+
 			"the price resumes at the next refresh. To avoid such pauses, give the pair two working sources without refresh.")
@@ -168,18 +157,4 @@ func checkAccess(sources string) string {
 
 func unlistedRemedy(pair price.Pair) string {
 	return fmt.Sprintf("Choose sources that list %s in GP_SOURCES or GP_FEEDS, or remove the pair from GP_PAIRS.", pair)
-}
-
-// withoutPrice returns the pairs for which no quote has a price.
-func withoutPrice(pairs []price.Pair, quotes []price.Quote) []price.Pair {
-	// Fast path: quotes usually arrive in the order of the pairs, which avoids building a map.
-	for len(pairs) > 0 && len(quotes) > 0 && quotes[0].Pair == pairs[0] && !quotes[0].Price.IsZero() {
-		pairs = pairs[1:]
-		quotes = quotes[1:]
-	}
-	priced := make(map[price.Pair]bool, len(quotes))
-	for i := range quotes {
-		priced[quotes[i].Pair] = !quotes[i].Price.IsZero()
-	}
-	return slices.DeleteFunc(slices.Clone(pairs), func(pair price.Pair) bool { return priced[pair] })
 }

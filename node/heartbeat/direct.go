@@ -15,7 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
 	"github.com/gossip-price/gossip-price/node/link"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 )
 
 // Direct delivers each status heartbeat to one peer by request, in addition to gossip (rule 8.8).
@@ -23,7 +23,7 @@ import (
 // of them.
 type Direct struct {
 	environment.Env
-	members *members.Members
+	members *membership.Members
 	forward chan []byte // received heartbeats for the Sender to publish
 }
 
@@ -35,7 +35,7 @@ const (
 )
 
 // NewDirect returns a Direct that records heartbeats in heard.
-func NewDirect(env environment.Env, heard *members.Members) *Direct {
+func NewDirect(env environment.Env, heard *membership.Members) *Direct {
 	return &Direct{Env: env, members: heard, forward: make(chan []byte, consensus.MaxSigners)}
 }
 

@@ -1,11 +1,10 @@
-// Package heartbeat sends a node's status heartbeats, and passes those of the others to package members. It may use the
-// link and read the node's state, but changes nothing that is signed or stored.
+// Package heartbeat sends a node's status heartbeats, and passes those of the others to package membership. It may use the
+// link and read the writer's state, but changes nothing that is signed or stored.
 package heartbeat
 
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -19,19 +18,19 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
 	"github.com/gossip-price/gossip-price/node/link"
-	"github.com/gossip-price/gossip-price/node/status/history"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 )
 
 // Parts holds a Sender's dependencies.
 type Parts struct {
 	environment.Env
 	Version string
-	Members *members.Members
-	History *history.History
+	Members *membership.Members
 	Link    *link.Link
 	Writer  *writer.Writer
 	Direct  *Direct
+	// Received returns how many recent rounds the node ran, and in how many of them each member's observation arrived.
+	Received func() (rounds int, counts map[signing.Address]int)
 }
 
 // Sender publishes this node's status heartbeats.
@@ -82,7 +81,7 @@ func sharedSettings(cfg config.Config) map[string]string {
 		"GP_SETTLEPERIOD":       cfg.SettlePeriod.String(),
 		"GP_FLUSHINTERVAL":      cfg.FlushInterval.String(),
 	}
-	if cfg.QuorumTolerance > cfg.MaxDeviation { // otherwise the node decides like a release without this setting
+	if cfg.QuorumTolerance > cfg.MaxDeviation { // otherwise it has no effect, and counts as unset
 		settings["GP_QUORUMTOLERANCE"] = ppm(cfg.QuorumTolerance)
 	}
 	if cfg.SharedFeeds && cfg.Feeds != nil { // a node with its own file reports nothing, and so differs from nobody
@@ -94,18 +93,9 @@ func sharedSettings(cfg config.Config) map[string]string {
 // SendSoon sends the next heartbeat at once.
 func (h *Sender) SendSoon() { global.Notify(h.wake) }
 
-// signingChecks are the checks that fail because of the node's own inability to sign.
-var signingChecks = []string{health.SignerCheck, health.ClockCheck, health.PriceCheck, health.JournalCheck}
-
-// ReportFitness tells the other members at once if this node has become able or unable to sign, given its failing checks.
-// They would otherwise learn of it only in the next round, or not until they needed its signature.
-func (h *Sender) ReportFitness(failing []health.Check, hasTestedSources bool) {
-	blockedBy := ""
-	if i := slices.IndexFunc(failing, func(c health.Check) bool { return slices.Contains(signingChecks, c.Name) }); i >= 0 {
-		blockedBy = failing[i].Name
-	} else if !hasTestedSources { // a restart may have broken only some pairs, which leaves the node ready
-		blockedBy = health.PriceCheck
-	}
+// SetBlockedBy names the failing check that keeps this node from signing, or none with "". It tells the other members of
+// a change at once. They would otherwise learn of it only in the next round, or not until they needed its signature.
+func (h *Sender) SetBlockedBy(blockedBy string) {
 	if before := h.blockedBy.Swap(blockedBy); before != nil && before != blockedBy {
 		h.SendSoon()
 	}
@@ -181,9 +171,9 @@ func (h *Sender) resend(ctx context.Context) {
 // sign updates this node's own status and returns it as a heartbeat, or nil if there is nothing to send.
 func (h *Sender) sign() []byte {
 	writing := h.Writer.State()
-	rounds, received := h.History.Received()
+	rounds, received := h.Received()
 	blockedBy, _ := h.blockedBy.Load().(string)
-	signed, err := h.Members.Heartbeat(h.Now(), h.Key, &members.Own{
+	signed, err := h.Members.Heartbeat(h.Now(), h.Key, &membership.Own{
 		Started:      h.started,
 		Version:      h.Version,
 		Settings:     h.settings,

@@ -5,7 +5,7 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
 	"github.com/gossip-price/gossip-price/node/link"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 )
 
 // The size of an honest heartbeat, used to compute the rate limit.
@@ -15,7 +15,7 @@ const (
 )
 
 // Topic returns the topic for status heartbeats, which carry each member's status.
-func Topic(env environment.Env, heard *members.Members) gossip.TopicConfig {
+func Topic(env environment.Env, heard *membership.Members) gossip.TopicConfig {
 	return gossip.TopicConfig{
 		Name:     link.Heartbeat.Topic(env.Policy.Network),
 		MaxBytes: consensus.WireSize(consensus.MaxHeartbeat),
@@ -30,7 +30,7 @@ func Topic(env environment.Env, heard *members.Members) gossip.TopicConfig {
 }
 
 // receive records a status heartbeat, and returns nil if it should be forwarded (rules 5.3 and 8.7).
-func receive(env environment.Env, heard *members.Members, data []byte) error {
+func receive(env environment.Env, heard *membership.Members, data []byte) error {
 	if err := heard.Receive(env.Now(), data); err != nil {
 		return link.BlameSender(err)
 	}

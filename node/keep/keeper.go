@@ -1,5 +1,5 @@
 // Package keep writes each certificate to the journal before anyone can see it, reads the recent ones back at startup,
-// and prunes the old ones. It may use the store, the history and repair, but doesn't talk to peers.
+// and prunes the old ones. It may use the engine, the store and repair, but doesn't talk to peers.
 package keep
 
 import (
@@ -21,7 +21,6 @@ type Parts struct {
 	environment.Env
 	Journal      *store.Journal
 	Attestations *finality.Record
-	Renewal      *finality.Renewal
 	Engine       *consensus.Engine
 	// Announce is called with the certificates that were written. This node saw those in witnessed being signed.
 	Announce       func(kept, witnessed []*consensus.Certificate)
@@ -183,7 +182,6 @@ func (k *Keeper) closePairs(kept []*consensus.Certificate) {
 		k.Engine.Certified(c)
 		k.Attestations.Kept(c)
 	}
-	k.Renewal.Kept(kept)
 }
 
 // recordFault records the result of the last write, and logs when writes start failing or recover.

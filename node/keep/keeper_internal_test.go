@@ -13,7 +13,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
 	"github.com/gossip-price/gossip-price/node/repair/finality"
-	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/test/forge"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
@@ -44,7 +43,7 @@ func newTestKeeper(t *testing.T, network *storetest.Network) testKeeper {
 	}
 	return testKeeper{announced: announced, Keeper: New(Parts{
 		Env: env, Journal: storetest.Journal(t, "write"), Attestations: attestations, Engine: engine,
-		Renewal: finality.NewRenewal(engine, env.Address(), attestations, nil), Announce: announce,
+		Announce:       announce,
 		WakeReconciler: make(chan struct{}, 1),
 	})}
 }
@@ -209,11 +208,12 @@ func TestRosterChangeDuringWriteWakesReconciler(t *testing.T) {
 	}
 
 	k.Now = writeRound.Start
-	restored := history.NewWithClock(k.Policy, k.Address(), k.Now)
-	if _, _, err := Restore(t.Context(), k.Env, k.Journal, consensus.NewEngine(k.Policy, k.Key), restored); err != nil {
+	engine := consensus.NewEngine(k.Policy, k.Key)
+	restored, _, err := Restore(t.Context(), k.Env, k.Journal, k.Attestations, engine)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if _, known := restored.Latest("ETH-USD", k.Now()); known {
+	if len(restored) > 0 || engine.LastPrice("ETH-USD").Round != 0 {
 		t.Error("the invalidated price is the latest after a restart, want no price")
 	}
 }

@@ -11,32 +11,30 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
 	"github.com/gossip-price/gossip-price/node/repair/catchup"
-	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/repair/finality"
 )
 
 // maxRestored is the number of recent certificates that a node loads at startup.
 const maxRestored = 32
 
-// Restore seeds the engine and the history with the journal's latest certificates, and returns those that still have
-// their quorum. newest is the newest round in the journal, or 0.
+// Restore seeds the engine with the journal's latest certificates and the state of the attestation record. It returns
+// the certificates that still have their quorum. newest is the newest round in the journal, or 0.
 func Restore(
-	ctx context.Context, env environment.Env, journal *store.Journal, engine *consensus.Engine, recent *history.History,
-) (certificates []*consensus.Certificate, newest consensus.Round, err error) {
+	ctx context.Context, env environment.Env, journal *store.Journal, record *finality.Record, engine *consensus.Engine,
+) (restored []store.Kept, newest consensus.Round, err error) {
 	last, err := lastCertificates(ctx, env, journal)
 	if err != nil {
 		return nil, 0, err
 	}
+	engine.SetUnrecorded(record.Statement(nil).LastUnrecorded(), record.IsNew() && len(last) > 0)
 	for _, kept := range last {
 		newest = max(newest, kept.Round)
-		if !store.StillCounts(&env.Policy, kept.Certificate) {
-			continue
+		if store.StillCounts(&env.Policy, kept.Certificate) {
+			engine.Certified(kept.Certificate)
+			restored = append(restored, kept)
 		}
-		engine.Certified(kept.Certificate)
-		recent.Certified([]*consensus.Certificate{kept.Certificate})
-		recent.Stored(StoredPrices(kept))
-		certificates = append(certificates, kept.Certificate)
 	}
-	return certificates, newest, nil
+	return restored, newest, nil
 }
 
 // lastCertificates returns the newest certificates, followed by the latest certificate of each pair. Each
@@ -87,13 +85,4 @@ func lastRoundsOfPairs(ctx context.Context, env environment.Env, journal *store.
 		}
 	}
 	return slices.Compact(slices.Sorted(maps.Values(last))), err
-}
-
-// StoredPrices returns the prices in a certificate that are already in the database.
-func StoredPrices(kept store.Kept) []history.StoredPrice {
-	prices := make([]history.StoredPrice, len(kept.Stored))
-	for i, pair := range kept.Stored {
-		prices[i] = history.StoredPrice{Round: kept.Round, Pair: pair, Row: kept.Rows[pair]}
-	}
-	return prices
 }

@@ -5,13 +5,14 @@ package monitor
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
 	"github.com/gossip-price/gossip-price/node/link"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 )
 
 // Monitor keeps a node's health report current. It is safe for concurrent use.
@@ -19,14 +20,14 @@ type Monitor struct {
 	environment.Env
 	*health.Board
 	link    *link.Link
-	members *members.Members
+	members *membership.Members
 	disk    *diskProbe
 	started time.Time
 }
 
 // New creates the first report, and logs any warnings about the settings. complete adds the rest of the node's state
 // to each snapshot.
-func New(env environment.Env, l *link.Link, heard *members.Members, complete func(*health.Snapshot)) *Monitor {
+func New(env environment.Env, l *link.Link, heard *membership.Members, complete func(*health.Snapshot)) *Monitor {
 	m := &Monitor{Env: env, link: l, members: heard, disk: newDiskProbe(env.Config), started: env.Now()}
 	m.Board = health.NewBoard(func() health.Snapshot {
 		s := m.snapshot()
@@ -65,4 +66,20 @@ func (m *Monitor) Departure() *health.Check {
 		return nil
 	}
 	return m.Report().Departure
+}
+
+// signingChecks are the checks that fail because of the node's own inability to sign.
+var signingChecks = []string{health.SignerCheck, health.ClockCheck, health.PriceCheck, health.JournalCheck}
+
+// BlockedBy returns the name of the check that keeps a node from signing, given its failing checks, or "".
+func BlockedBy(failing []health.Check, hasTestedSources bool) string {
+	for _, check := range failing {
+		if slices.Contains(signingChecks, check.Name) {
+			return check.Name
+		}
+	}
+	if !hasTestedSources { // a restart may have broken only some pairs, which leaves the node ready
+		return health.PriceCheck
+	}
+	return ""
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/repair/gaps"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 // snapshot returns the facts that both kinds of node have.
@@ -33,7 +34,7 @@ func (m *Monitor) snapshot() health.Snapshot {
 		Bootstrap: m.Config.Bootstrap,
 		Settle:    m.Config.SettlePeriod,
 		Flush:     m.Config.FlushInterval,
-		Network:   m.members.Network(now, m.link.Connected(), m.foreignPeers()...),
+		Network:   members.Describe(m.members.Survey(now, m.link.Connected()), m.foreignPeers()...),
 		RosterErr: m.RosterErr(),
 		Machine:   m.disk.lastResult(),
 	}
@@ -63,13 +64,15 @@ type Node struct {
 	Engine  *consensus.Engine
 	Gauge   *load.Gauge
 	History *history.History
-	Fetches *Fetches
+	Sources *sources.Tracker
 	Keeper  *keep.Keeper
 	Janitor *keep.Janitor
 	Writer  *writer.Writer
 	Gaps    *gaps.Finder
 	Loader  *keep.AverageLoader
 	Syncer  *catchup.Syncer
+	// KnowsOfPrice reports whether the node has ever seen a signed price.
+	KnowsOfPrice func() bool
 
 	excused atomic.Uint64 // a round; see ExcuseStart
 }
@@ -81,8 +84,9 @@ func (n *Node) Complete(s *health.Snapshot) {
 	s.Verdicts = n.History.Verdicts(n.Engine.Attempts(), s.Now)
 	s.LastRounds, s.Halts, s.Overdue = n.History.LastRounds(), n.History.Halts(), n.History.Overdue(s.Now)
 	s.Own = n.History.Own()
-	s.Source, s.Sources, s.Thin = n.Fetches.result(), n.History.Sources(), n.History.Thin()
-	s.Caps = n.History.Caps()
+	latest := n.Sources.Latest()
+	s.Source, s.Caps = DescribeSource(n.Env, latest, n.KnowsOfPrice()), sources.DescribeCaps(latest.Responses)
+	s.Sources, s.Thin = n.Sources.States(), n.Sources.Thin()
 	s.Loading = len(n.Loader.Averages.Bases()) > 0 && (!n.Loader.IsDone() || s.Peers > 0 && !n.Syncer.HasCaughtUp())
 	s.Journal = n.Keeper.Err()
 	s.Machine.Excess, s.Machine.Missing = n.Janitor.PrivilegeProblems()

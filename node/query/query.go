@@ -16,11 +16,10 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
-	"github.com/gossip-price/gossip-price/node/keep"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/node/repair/catchup"
 	"github.com/gossip-price/gossip-price/node/repair/gaps"
 	"github.com/gossip-price/gossip-price/node/status/history"
-	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // Reader answers queries about a node's prices and rounds. Its methods are safe for concurrent use.
@@ -31,7 +30,7 @@ type Reader struct {
 	Earlier store.EarlierLists
 	Engine  *consensus.Engine
 	History *history.History
-	Members *members.Members
+	Members *membership.Members
 	Writer  *writer.Writer
 	Syncer  *catchup.Syncer
 	Gaps    *gaps.Finder
@@ -150,7 +149,7 @@ func (r *Reader) roundInJournal(ctx context.Context, round consensus.Round, pair
 	var stored []history.StoredPrice
 	for _, kept := range slices.Backward(list) {
 		certificates = append(certificates, kept.Certificate)
-		stored = append(stored, keep.StoredPrices(kept)...)
+		stored = append(stored, history.StoredPrices(kept)...)
 	}
 	return history.FromCertificates(then, certificates, stored, pair, r.Now()), nil
 }

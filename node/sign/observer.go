@@ -25,6 +25,7 @@ type Observer struct {
 	firstRound consensus.Round
 	// renewing lists the pairs to observe in the current attempt even if they are quiet (rule 7.7).
 	renewing []price.Pair
+	halts    fetch.Halts
 	// untested lists the pairs for which the sources have given no usable response since the node started.
 	// Readiness depends on them, so they are tested even if they are signed, until a new round fetches all pairs.
 	untested []price.Pair
@@ -57,7 +58,7 @@ func (o *Observer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		attempt := o.currentAttempt()
 		deadline := o.fetchDeadline(attempt)
-		o.renewing = o.Renewal.ToRetry(attempt, o.Syncer.Evidence)
+		o.renewing = o.toRenew(attempt)
 		if attempt.Number > 0 || justStarted {
 			o.requestCertificates(ctx, attempt)
 		}
@@ -117,13 +118,9 @@ func (o *Observer) requestCertificates(ctx context.Context, attempt consensus.At
 // toObserve returns the open pairs that may be due or are being renewed, except those that were found to be halted in
 // this round (rule 4.1).
 func (o *Observer) toObserve(attempt consensus.Attempt) []price.Pair {
-	settled := map[price.Pair]bool{}
-	for _, halt := range o.History.Halts() {
-		settled[halt.Pair] = halt.Round == attempt.Round
-	}
 	open := append(o.Engine.ToObserve(attempt), o.renewing...)
 	slices.Sort(open)
-	return slices.DeleteFunc(slices.Compact(open), func(pair price.Pair) bool { return settled[pair] })
+	return slices.DeleteFunc(slices.Compact(open), func(pair price.Pair) bool { return o.halts[pair] == attempt.Round })
 }
 
 // observe fetches the open pairs and publishes their prices. It returns nil if there was nothing to fetch, or
@@ -185,10 +182,11 @@ func (o *Observer) testSources(ctx context.Context, attempt consensus.Attempt) {
 	}
 }
 
-// recordFetch announces a fetch, and crosses off the pairs that it has tested.
+// recordFetch announces a fetch, notes its halts, and crosses off the pairs that it has tested.
 func (o *Observer) recordFetch(result fetch.Result) {
-	missing := o.Fetched(result)
-	passed := fetch.Without(o.untested, missing)
+	o.Fetched(result)
+	o.halts.Record(result)
+	passed := fetch.Without(o.untested, result.Missing())
 	o.untested = fetch.Without(o.untested, passed)
 	o.isTested.Store(len(o.untested) == 0)
 }
@@ -217,7 +215,7 @@ func (o *Observer) publish(ctx context.Context, result fetch.Result) error {
 // keeps fetching during a halt, because only a fetch can end it.
 func (o *Observer) needsPrices(attempt consensus.Attempt) bool {
 	isObserver := o.Policy.Open() || slices.Contains(o.Policy.Observers(attempt), o.Address())
-	return isObserver || o.Policy.JoinRound(o.Address(), o.Now()) != 0 || len(o.History.Halts()) > 0
+	return isObserver || o.Policy.JoinRound(o.Address(), o.Now()) != 0 || len(o.halts) > 0
 }
 
 // firstArrival returns the observation's timestamp, which is when the first price arrived (rule 4.1).

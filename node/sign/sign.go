@@ -1,13 +1,12 @@
 // Package sign takes a node through each round: the observer gossips its prices, and the signer collects a quorum for
-// them. It may use the engine, the link, fetching, the keeper, repair and the node's status, but the signer never waits
-// for a disk or a database.
+// them. It may use the engine, the link, fetching, the keeper, repair and the members' heartbeats, but nothing that
+// monitors the node. The signer never waits for a disk or a database.
 package sign
 
 import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/fetch"
 	"github.com/gossip-price/gossip-price/node/heartbeat"
 	"github.com/gossip-price/gossip-price/node/internal/average"
@@ -17,10 +16,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/keep"
 	nodekey "github.com/gossip-price/gossip-price/node/key"
 	"github.com/gossip-price/gossip-price/node/link"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/node/repair/catchup"
-	"github.com/gossip-price/gossip-price/node/repair/finality"
-	"github.com/gossip-price/gossip-price/node/status/history"
-	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
 // Core is the engine, with what its incoming messages touch. It exists before the node joins the network.
@@ -48,16 +45,14 @@ type Parts struct {
 	*Core
 	Source     fetch.Source
 	Averages   *average.Averages
-	Renewal    *finality.Renewal // steps the engine
-	History    *history.History
-	Members    *members.Members
+	Members    *membership.Members
 	Link       *link.Link
 	Keeper     *keep.Keeper
 	Syncer     *catchup.Syncer
 	Heartbeats *heartbeat.Sender
 
-	// Fetched is called after each fetch, and returns the sorted pairs that got no usable response.
-	Fetched func(fetch.Result) (missing []price.Pair)
+	// Fetched is called after each fetch.
+	Fetched func(fetch.Result)
 	// Ended is called with the attempts that have ended.
 	Ended func([]consensus.AttemptState)
 }
@@ -65,7 +60,7 @@ type Parts struct {
 // New returns a node's observer and signer. Run each in its own goroutine.
 func New(parts Parts) (*Observer, *Signer) {
 	control := &loadControl{Parts: &parts}
-	observer := &Observer{Parts: &parts, loadControl: control, untested: parts.Policy.Pairs}
+	observer := &Observer{Parts: &parts, loadControl: control, untested: parts.Policy.Pairs, halts: fetch.Halts{}}
 	return observer, &Signer{Parts: &parts, loadControl: control}
 }
 

@@ -38,7 +38,7 @@ func (s *Signer) Step(ctx context.Context) (idle time.Duration) {
 	defer s.beginWork()()
 	now := s.Now()
 	writable := s.Keeper.Err() == nil // co-sign only while the journal is writable (rule 4.10)
-	step, err := s.Renewal.Step(now, writable)
+	step, err := s.Engine.Step(now, writable)
 	if err != nil {
 		s.Log.Error("failed to sign", "round_time", logattr.RoundTime(s.Policy.RoundAt(now)), "err", err)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
@@ -38,7 +38,7 @@ func TestEngineAcceptsReleasedMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	engine := consensus.NewEngine(policy, key)
-	others := members.New(policy, key.Address())
+	others := membership.New(policy, key.Address())
 	accepted := map[string]int{}
 	certificates := 0
 	for _, m := range list {

@@ -1,5 +1,5 @@
-// Package stagger spaces the database writes of the nodes in time (rules 8.2 and 8.3). It is pure arithmetic, and
-// may use nothing else.
+// Package stagger decides which node writes to a database when (rules 8.2 and 8.3). It may use consensus, but does no I/O
+// and reads no clock.
 package stagger
 
 import "time"

@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store/stagger"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/test/skip"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
@@ -46,7 +46,8 @@ func TestCompetingWritersStoreOneRowPerRound(t *testing.T) {
 				w := newTestWriter(t, network, prices)
 				w.Writer.Now = time.Now
 				w.FlushInterval = c.window
-				w.Schedule = members.New(consensus.Policy{Roster: c.roster}, address)
+				policy := consensus.Policy{Roster: c.roster}
+				w.Schedule = stagger.Schedule{Policy: policy, Self: address, Members: membership.New(policy, address)}
 				writers = append(writers, w)
 				running.Go(func() { w.Run(ctx) })
 			}

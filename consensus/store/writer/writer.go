@@ -347,7 +347,7 @@ func (b batch) missingRows(wanted func(*store.Kept) bool) (missing []consensus.R
 
 func slotOf(row *consensus.Row) slot { return slot{round: row.Round(), pair: row.Pair} }
 
-// Schedule decides which node writes first in each GP_FLUSHINTERVAL window (rule 8.2). members.Members implements
+// Schedule decides which node writes first in each GP_FLUSHINTERVAL window (rule 8.2). stagger.Schedule implements
 // it.
 type Schedule interface {
 	// Writes reports whether this node is the writer for the window containing now, among the nodes that use

@@ -16,9 +16,11 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 // fake is a node whose state the test controls.
@@ -168,7 +170,7 @@ func healthy(tb testing.TB, nodes, pairs int) *fake {
 	f := &fake{policy: w.policy, latest: map[price.Pair]history.Latest{}}
 	f.network.Network = members.Network{
 		Time: consensus.Time{Time: w.now}, Name: "main", Self: w.policy.Roster[1], Interval: 15 * time.Second,
-		Clock: members.Clock{Offset: new(int64(3)), Compared: nodes - 1},
+		Clock: membership.Clock{Offset: new(int64(3)), Compared: nodes - 1},
 	}
 	for i := range nodes {
 		f.network.Members = append(f.network.Members, w.member(i))
@@ -252,7 +254,7 @@ func (w *generator) round(tb testing.TB, before, cents int) history.Round {
 		ID: new(signing.Digest(sha256.Sum256(fmt.Append(nil, start)))), Observers: len(prices), Signers: w.policy.Quorum,
 		State: history.Stored,
 	}}
-	r.Sources = []history.PairSources{{Pair: w.policy.Pairs[0], Answers: []history.SourceAnswer{
+	r.Sources = []sources.PairSources{{Pair: w.policy.Pairs[0], Answers: []sources.SourceAnswer{
 		{Source: "coinbase", Price: &prices[0], Ms: 84},
 		{Source: "kraken", Price: &prices[1], Ms: 131},
 		{Source: "bitstamp", Price: new(parse(tb, "98000.5")), Ms: 212, Far: true, Deviation: 49_000},
@@ -336,7 +338,7 @@ func unhealthy(tb testing.TB, nodes int) *fake {
 func fresh(tb testing.TB) *fake {
 	tb.Helper()
 	f := healthy(tb, 4, 2)
-	f.rounds, f.rows, f.latest, f.network.Clock = nil, nil, nil, members.Clock{}
+	f.rounds, f.rows, f.latest, f.network.Clock = nil, nil, nil, membership.Clock{}
 	for i := range f.network.Members {
 		f.network.Members[i] = members.Member{Address: f.policy.Roster[i], Alive: i == 1}
 	}

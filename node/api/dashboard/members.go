@@ -9,6 +9,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 // visibleMembers is how many rows of the member table fit without scrolling.
@@ -18,7 +19,7 @@ const visibleMembers = 7
 type memberTable struct {
 	Round   time.Time
 	Rows    []memberRow
-	Sources *history.PairSources // this node's; nil if unknown
+	Sources *sources.PairSources // this node's; nil if unknown
 	Margin  *health.Margin       // nil if unknown, or if a problem already reports the lost quorum
 }
 

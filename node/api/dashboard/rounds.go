@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 // shownRounds is the length of the "Recent rounds" list.
@@ -30,7 +31,7 @@ type round struct {
 	Format   priceFormat
 	Start    time.Time
 	Attempts []attempt
-	Sources  *history.PairSources // responses from this node's sources; nil if unknown
+	Sources  *sources.PairSources // responses from this node's sources; nil if unknown
 	Flagged  []observer           // the members that have a Flag in any attempt
 	Capped   bool
 
@@ -189,8 +190,8 @@ func (t roundTables) predatesNode(r *history.Round) bool {
 }
 
 // sources returns the responses from this node's sources in a round, or nil.
-func (t roundTables) sources(r *history.Round) *history.PairSources {
-	if i := slices.IndexFunc(r.Sources, func(s history.PairSources) bool { return s.Pair == t.pair }); i >= 0 {
+func (t roundTables) sources(r *history.Round) *sources.PairSources {
+	if i := slices.IndexFunc(r.Sources, func(s sources.PairSources) bool { return s.Pair == t.pair }); i >= 0 {
 		return &r.Sources[i]
 	}
 	return nil

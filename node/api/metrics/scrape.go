@@ -12,8 +12,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/status/history"
 	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 // collector returns a collector whose metrics are computed at scrape time. read must not block on disk or
@@ -184,7 +184,7 @@ func (m *Metrics) readHalts(s scrape, r *health.Report) {
 func (m *Metrics) readSources(s scrape, r *health.Report) {
 	s.counter("disagreements_total", float64(r.Own.Disagreements),
 		"Prices observed by this node that were more than GP_MAXDEVIATION from a median that a quorum agreed on.")
-	states := map[string]history.SourceState{}
+	states := map[string]sources.State{}
 	for _, state := range r.Sources {
 		states[state.Source] = state
 	}

@@ -15,8 +15,8 @@
 //   - If C also has an unsettled round in the range, three members count. D may have a certificate, so the price isn't
 //     final until D becomes a witness too.
 //
-// [Evidence] makes that decision. [Record] tracks the node's own unsettled rounds, and [Renewal] limits the time for
-// which a crash keeps answers from becoming final. Package catchup collects the witnesses.
+// [Evidence] makes that decision, [Record] tracks the node's own unsettled rounds, and package catchup collects the
+// witnesses.
 package finality
 
 import (
@@ -67,9 +67,9 @@ func (s Statement) HasUnsettled(rounds Range) bool {
 	return slices.ContainsFunc(s.Unsettled, rounds.overlaps)
 }
 
-// lastUnrecorded returns the last round for which the member has no record of its attestations (see Record). It returns
+// LastUnrecorded returns the last round for which the member has no record of its attestations (see Record). It returns
 // BeginningOfTime if the member has no unrecorded rounds.
-func (s Statement) lastUnrecorded() consensus.Round {
+func (s Statement) LastUnrecorded() consensus.Round {
 	if len(s.Unsettled) == 0 || s.Unsettled[0].First != BeginningOfTime {
 		return BeginningOfTime
 	}

@@ -45,7 +45,7 @@ type Record struct {
 	policy consensus.Policy
 	path   string
 	now    func() time.Time
-	isNew  bool // Open found no usable file, which is one sign of an unclean start (rule 7.7)
+	isNew  bool
 
 	mu    sync.Mutex // guards state
 	state state
@@ -86,6 +86,9 @@ func Open(policy consensus.Policy, path string, now func() time.Time) *Record {
 	r.mergeOldest()
 	return r
 }
+
+// IsNew reports whether Open found no usable file, which is one sign of an unclean start (rule 7.7).
+func (r *Record) IsNew() bool { return r.isNew }
 
 // takeFile reads a saved record and deletes its file.
 func takeFile(path string) (saved state, err error) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/fetch"
 )
 
 // Halt is a pair for which this node's sources report a halt, such as a closed market. Members don't exchange
@@ -35,10 +36,6 @@ func (h *History) Halts() (halts []Halt) {
 func (n *newestRounds) isHalted() bool { return n.inHalt && n.halted > max(n.certified, n.quiet) }
 
 func (h *History) recordHalts(a *attempt, quotes []price.Quote) {
-	// A source that has too many pairs for one attempt repeats its last halt for the rest.
-	isRepeated := func(s price.SourcePrice) bool {
-		return errors.Is(s.Err, price.ErrHalted) && errors.Is(s.Err, price.ErrNotAsked)
-	}
 	own := cursor{pairs: h.policy.Pairs}
 	for i := range quotes {
 		q := &quotes[i]
@@ -54,7 +51,7 @@ func (h *History) recordHalts(a *attempt, quotes []price.Quote) {
 			newest.filling = q.Err
 		}
 		a.halted = append(a.halted, q.Pair)
-		if !slices.ContainsFunc(q.Sources, isRepeated) {
+		if fetch.ConfirmsHalt(q) {
 			newest.halted = a.Round
 		}
 	}
@@ -77,9 +74,4 @@ func whyHalted(attempts []*attempt, pair price.Pair) string {
 		}
 	}
 	return "this node's sources report a halt, such as a closed market"
-}
-
-// isHalted reports whether a halt of a source or of its pair excuses a missing price.
-func isHalted(q *price.Quote, source *price.SourcePrice) bool {
-	return errors.Is(source.Err, price.ErrHalted) || errors.Is(q.Err, price.ErrHalted)
 }

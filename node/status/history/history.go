@@ -1,6 +1,5 @@
-// Package history keeps an in-memory record of recent rounds (their prices, observations and signatures) and of the
-// health of the node's price sources. It may use consensus and agreement, but does no I/O and gets the time from its
-// caller.
+// Package history keeps an in-memory record of recent rounds: their prices, observations, signatures and the sources'
+// responses. It may use consensus, agreement and sources, but does no I/O and gets the time from its caller.
 //
 // Memory use is capped at MaxBytes by evicting the oldest attempts, which also expire after a few days.
 //
@@ -50,9 +49,6 @@ type History struct {
 
 	// decided caches the verdicts of live rounds that can no longer change, so that each is judged only once.
 	decided map[consensus.Round][]agreement.Verdict
-
-	sources sourceTrackers
-	capped  map[price.Pair]price.Quote // the pairs whose latest quote involves a cap; bounded by GP_PAIRS
 }
 
 // NewWithClock returns an empty History. now is the node's wall clock, and must not call back into the
@@ -67,8 +63,6 @@ func NewWithClock(policy consensus.Policy, self signing.Address, now func() time
 		began:       policy.RoundAt(started),
 		newest:      make([]newestRounds, len(policy.Pairs)),
 		evictedRows: map[price.Pair]priceRow{},
-		capped:      map[price.Pair]price.Quote{},
-		sources:     sourceTrackers{thin: map[price.Pair]thinPair{}},
 	}
 }
 
@@ -278,13 +272,4 @@ func (c *cursor) find(pair price.Pair) (position int, found bool) {
 		c.next++
 	}
 	return position, found
-}
-
-// insert returns a pair's position, adding the pair if it is new.
-func (c *cursor) insert(pair price.Pair) (position int, isNew bool) {
-	position, known := c.find(pair)
-	if !known {
-		c.pairs = slices.Insert(c.pairs, position, pair)
-	}
-	return position, !known
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -280,4 +281,18 @@ func (h *History) whyMissing(v *agreement.Verdict) string {
 		return "signed by a quorum, but not written to this node's journal"
 	}
 	return fmt.Sprintf("received only %d of %d required signatures", len(v.Signers), v.Quorum)
+}
+
+// describeOtherLimits returns a clause that names the voters whose limits on a pair differ from this node's, or "".
+func (h *History) describeOtherLimits(v *agreement.Verdict) string {
+	var others []string
+	for _, vote := range v.Votes() {
+		if limits, differs := h.policy.LimitsOf(vote.Member)[v.Pair]; differs {
+			others = append(others, fmt.Sprintf("%s has %s", h.policy.Members().Names().Label(vote.Member), limits))
+		}
+	}
+	if len(others) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; the limits differ: this node has %s; %s", h.policy.Limits[v.Pair], strings.Join(others, "; "))
 }

@@ -10,8 +10,10 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/fetch"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 	"github.com/gossip-price/gossip-price/node/status/history"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 const retryAttempts = 3 // per round
@@ -45,7 +47,7 @@ func play(t *testing.T, s script, threshold uint64, retriesBTC bool) (said []str
 	n.policy.DeviationThreshold, n.policy.Heartbeat = threshold, time.Hour
 	n.restart()
 	now := first.Start()
-	h := n.historyAt(&now)
+	h, tracker := n.historyAt(&now), sources.NewTracker(n.policy)
 	haltedIn := map[int]consensus.Round{} // by member
 	for i := range s[eth] {
 		start := at(first, time.Duration(i)*consensus.AttemptLength)
@@ -66,6 +68,7 @@ func play(t *testing.T, s script, threshold uint64, retriesBTC bool) (said []str
 			}
 			if member == 0 && len(responses) > 0 {
 				h.Fetched(attempt, responses)
+				tracker.Record(now, fetch.Result{Attempt: attempt, Responses: responses})
 			}
 			n.observe(t, member, now, slices.DeleteFunc(responses, func(q price.Quote) bool { return q.Price.IsZero() }))
 		}
@@ -74,7 +77,7 @@ func play(t *testing.T, s script, threshold uint64, retriesBTC bool) (said []str
 			h.Certified(step.Certificates)
 			h.Ended(step.Ended)
 		}
-		said = append(said, describeETH(h, n.engines[0].Attempts(), now))
+		said = append(said, describeETH(h, n.engines[0].Attempts(), now)+fmt.Sprintln(tracker.States()))
 	}
 	now = now.Add(consensus.AttemptLength)
 	h.Ended(n.step(t, now).Ended)
@@ -100,7 +103,7 @@ func describeETH(h *history.History, live []consensus.AttemptState, now time.Tim
 			describe(&a.Verdicts[0])
 		}
 	}
-	fmt.Fprintln(&b, h.Halts(), h.Sources(), h.LastRounds()[eth], h.Own().Disagreements)
+	fmt.Fprintln(&b, h.Halts(), h.LastRounds()[eth], h.Own().Disagreements)
 	return b.String()
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
+	"github.com/gossip-price/gossip-price/node/status/sources"
 )
 
 // Query filters rounds. The zero value matches every round in memory.
@@ -20,13 +21,13 @@ type Query struct {
 
 // Round is this node's view of a round.
 type Round struct {
-	Round     consensus.Round `json:"round"`             // start time in Unix seconds
-	RoundTime consensus.Time  `json:"round_time"`        // start time
-	Running   bool            `json:"running"`           // the round is still in progress
-	Quorum    int             `json:"quorum"`            // signatures required
-	Prices    []Price         `json:"prices"`            // configured and certified pairs, sorted
-	Attempts  []Attempt       `json:"attempts"`          // attempts seen by this node, in order
-	Sources   []PairSources   `json:"sources,omitempty"` // this node's source responses, by pair
+	Round     consensus.Round       `json:"round"`             // start time in Unix seconds
+	RoundTime consensus.Time        `json:"round_time"`        // start time
+	Running   bool                  `json:"running"`           // the round is still in progress
+	Quorum    int                   `json:"quorum"`            // signatures required
+	Prices    []Price               `json:"prices"`            // configured and certified pairs, sorted
+	Attempts  []Attempt             `json:"attempts"`          // attempts seen by this node, in order
+	Sources   []sources.PairSources `json:"sources,omitempty"` // this node's source responses, by pair
 }
 
 // Attempt is this node's view of an attempt.

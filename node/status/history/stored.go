@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -41,4 +42,13 @@ func (h *History) Stored(list []StoredPrice) (rows []consensus.Row) {
 	}
 	h.trimMemory(changed...)
 	return rows
+}
+
+// StoredPrices returns the prices in a certificate that are already in the database.
+func StoredPrices(kept store.Kept) []StoredPrice {
+	prices := make([]StoredPrice, len(kept.Stored))
+	for i, pair := range kept.Stored {
+		prices[i] = StoredPrice{Round: kept.Round, Pair: pair, Row: kept.Rows[pair]}
+	}
+	return prices
 }

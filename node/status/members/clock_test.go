@@ -6,7 +6,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 )
 
 // tick advances the time by a second, and delivers a heartbeat from each member in sent, with its timestamp off by
@@ -15,7 +15,7 @@ func (n *testNetwork) tick(sent map[int]time.Duration, connected ...int) health.
 	n.t.Helper()
 	n.now = n.now.Add(time.Second)
 	for i, off := range sent {
-		_ = n.Receive(n.now, n.heartbeat(i, off, func(o *members.Own) { o.Started = time.Unix(1_700_000_000, 0) }))
+		_ = n.Receive(n.now, n.heartbeat(i, off, func(o *membership.Own) { o.Started = time.Unix(1_700_000_000, 0) }))
 	}
 	var addresses []signing.Address
 	for _, i := range connected {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 )
 
 func TestDuplicateKeyIsDistinguishedFromRestart(t *testing.T) {
@@ -33,7 +33,7 @@ func TestDuplicateKeyIsDistinguishedFromRestart(t *testing.T) {
 			for _, b := range test.beats {
 				n.now = at(b.arrives)
 				off := at(b.sent + b.ahead).Sub(n.now)
-				sent = append(sent, n.heartbeat(1, off, func(o *members.Own) { o.Started = at(b.started + b.ahead) }))
+				sent = append(sent, n.heartbeat(1, off, func(o *membership.Own) { o.Started = at(b.started + b.ahead) }))
 				_ = n.Receive(n.now, sent[len(sent)-1])
 			}
 			if got := n.reportsDuplicate(); got != test.want {
@@ -56,7 +56,7 @@ func TestNodeDetectsSecondCopyOfOwnKey(t *testing.T) {
 	started := n.now
 	previousRun := n.heartbeat(0, -time.Second, nil)
 	n.now = n.now.Add(20 * time.Second)
-	n.beat(func(_ int, o *members.Own) { o.Started = started })
+	n.beat(func(_ int, o *membership.Own) { o.Started = started })
 	forged := n.heartbeat(0, 0, nil)
 	forged[len(forged)-2] ^= 1
 	for _, data := range [][]byte{previousRun, forged} {
@@ -84,7 +84,7 @@ func TestMemberIsDoubtedIfItsOnlyPeerRunsTwice(t *testing.T) {
 			t.Parallel()
 			n := newNetwork(t, 4, false)
 			started := n.now.Add(-time.Minute)
-			status := func(i int, o *members.Own) {
+			status := func(i int, o *membership.Own) {
 				o.Started = started
 				if i == 3 {
 					o.Connected = nil

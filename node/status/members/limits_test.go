@@ -9,7 +9,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 )
 
 func mustParse(t *testing.T, text string) price.Price {
@@ -26,7 +26,7 @@ func (n *testNetwork) runWithLimits(limits map[price.Pair]price.Limits, heartbea
 	n.t.Helper()
 	policy, own := n.policy, n.own(1)
 	policy.Limits = limits
-	sender := members.New(policy, n.address(1))
+	sender := membership.New(policy, n.address(1))
 	for range heartbeats {
 		n.now = n.now.Add(15 * time.Second)
 		data, err := sender.Heartbeat(n.now, n.keys[1], &own)

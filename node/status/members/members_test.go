@@ -10,8 +10,10 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store/stagger"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
@@ -26,18 +28,20 @@ type testNetwork struct {
 
 // judgedMembers adds what package health makes of the facts.
 type judgedMembers struct {
-	*members.Members
-	policy  consensus.Policy
-	foreign []members.Foreign
-	last    *health.Report
+	*membership.Members
+	schedule stagger.Schedule
+	policy   consensus.Policy
+	foreign  []members.Foreign
+	last     *health.Report
 }
 
 func newMembers(policy consensus.Policy, self signing.Address) *judgedMembers {
-	return &judgedMembers{Members: members.New(policy, self), policy: policy}
+	m := membership.New(policy, self)
+	return &judgedMembers{Members: m, schedule: stagger.Schedule{Members: m, Policy: policy, Self: self}, policy: policy}
 }
 
 func (m *judgedMembers) Network(now time.Time, connected []signing.Address) health.Network {
-	facts := m.Members.Network(now, connected, m.foreign...)
+	facts := members.Describe(m.Survey(now, connected), m.foreign...)
 	m.last = health.Judge(health.Snapshot{Now: now, Policy: m.policy, Self: facts.Self, Network: facts}, m.last)
 	return m.last.Network
 }
@@ -69,8 +73,8 @@ func newNetwork(t *testing.T, size int, open bool) *testNetwork {
 func (n *testNetwork) address(i int) signing.Address { return n.keys[i].Address() }
 
 // own returns the status that node i reports when it is healthy.
-func (n *testNetwork) own(i int) members.Own {
-	o := members.Own{
+func (n *testNetwork) own(i int) membership.Own {
+	o := membership.Own{
 		Started: n.now.Add(-time.Hour), Version: "2.0",
 		Settings: map[string]string{"GP_SIGNERS": "all", "GP_FLUSHINTERVAL": "30s"},
 		Rounds:   16, Received: map[signing.Address]int{}, Store: "store",
@@ -85,13 +89,13 @@ func (n *testNetwork) own(i int) members.Own {
 }
 
 // heartbeat returns a heartbeat from node i, whose clock is off by the given amount.
-func (n *testNetwork) heartbeat(i int, off time.Duration, change func(*members.Own)) []byte {
+func (n *testNetwork) heartbeat(i int, off time.Duration, change func(*membership.Own)) []byte {
 	n.t.Helper()
 	own := n.own(i)
 	if change != nil {
 		change(&own)
 	}
-	data, err := members.New(n.policy, n.address(i)).Heartbeat(n.now.Add(off), n.keys[i], &own)
+	data, err := membership.New(n.policy, n.address(i)).Heartbeat(n.now.Add(off), n.keys[i], &own)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -100,7 +104,7 @@ func (n *testNetwork) heartbeat(i int, off time.Duration, change func(*members.O
 
 // beat delivers a heartbeat from every other node, and has the first node create its own. change, if not nil, edits
 // each node's status.
-func (n *testNetwork) beat(change func(i int, o *members.Own)) {
+func (n *testNetwork) beat(change func(i int, o *membership.Own)) {
 	n.t.Helper()
 	for i := range n.keys {
 		if i == 0 {
@@ -113,7 +117,7 @@ func (n *testNetwork) beat(change func(i int, o *members.Own)) {
 			}
 			continue
 		}
-		data := n.heartbeat(i, 0, func(o *members.Own) {
+		data := n.heartbeat(i, 0, func(o *membership.Own) {
 			if change != nil {
 				change(i, o)
 			}
@@ -203,7 +207,7 @@ func TestOpenNetworkTracksAtMost256Peers(t *testing.T) {
 	}
 	n.now = n.now.Add(10 * time.Minute)
 	n.want(n.heartbeat(299, 0, nil), nil) // replaces an offline member
-	if !n.Writes(n.now, "store", 30*time.Second) {
+	if !n.schedule.Writes(n.now, "store", 30*time.Second) {
 		t.Error("Writes = false in an open network, want true")
 	}
 }
@@ -213,9 +217,9 @@ func TestEachWindowHasOneWriterPerDatabase(t *testing.T) {
 	t.Parallel()
 	const window = 30 * time.Second
 	n := newNetwork(t, 5, false)
-	nodes := make([]*members.Members, len(n.keys))
+	nodes := make([]*judgedMembers, len(n.keys))
 	for i := range nodes {
-		nodes[i] = members.New(n.policy, n.address(i))
+		nodes[i] = newMembers(n.policy, n.address(i))
 	}
 	turns := make([]int, len(nodes))
 	for range 200 {
@@ -224,7 +228,7 @@ func TestEachWindowHasOneWriterPerDatabase(t *testing.T) {
 		for i, node := range nodes {
 			for j := range n.keys {
 				// The last node has its own database.
-				data := n.heartbeat(j, 0, func(o *members.Own) {
+				data := n.heartbeat(j, 0, func(o *membership.Own) {
 					if j == 4 {
 						o.Store = "its own"
 					}
@@ -233,21 +237,21 @@ func TestEachWindowHasOneWriterPerDatabase(t *testing.T) {
 					t.Fatalf("node %d rejected node %d's heartbeat, want it accepted", i, j)
 				}
 			}
-			if i < 4 && node.Writes(n.now, "store", window) {
+			if i < 4 && node.schedule.Writes(n.now, "store", window) {
 				writers++
 				turns[i]++
 			}
 		}
-		if writers != 1 || !nodes[4].Writes(n.now, "its own", window) {
+		if writers != 1 || !nodes[4].schedule.Writes(n.now, "its own", window) {
 			t.Fatalf("the shared database has %d writers, want 1; the node with its own writes = %v, want true",
-				writers, nodes[4].Writes(n.now, "its own", window))
+				writers, nodes[4].schedule.Writes(n.now, "its own", window))
 		}
 	}
 	if slices.Min(turns[:4]) < 25 {
 		t.Errorf("turns in 200 windows = %v, want at least 25 for each of the first four nodes", turns)
 	}
 	n.now = n.now.Add(time.Hour) // all heartbeats have expired
-	if !nodes[0].Writes(n.now, "store", window) {
+	if !nodes[0].schedule.Writes(n.now, "store", window) {
 		t.Error("Writes = false when all other members are offline, want true")
 	}
 }
@@ -255,15 +259,15 @@ func TestEachWindowHasOneWriterPerDatabase(t *testing.T) {
 func TestNonMemberWritesOnlyToUnsharedDatabase(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
-	nonMember := members.New(n.policy, newNetwork(t, 1, false).address(0))
-	if !nonMember.Writes(n.now, "store", time.Minute) {
+	nonMember := newMembers(n.policy, newNetwork(t, 1, false).address(0))
+	if !nonMember.schedule.Writes(n.now, "store", time.Minute) {
 		t.Error("Writes = false for a non-member with its own database, want true")
 	}
 	if err := nonMember.Receive(n.now, n.heartbeat(1, 0, nil)); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 50 {
-		if nonMember.Writes(n.now.Add(time.Duration(i)*time.Second/2), "store", time.Second) {
+		if nonMember.schedule.Writes(n.now.Add(time.Duration(i)*time.Second/2), "store", time.Second) {
 			t.Fatal("Writes = true for a non-member that shares a member's database, want false")
 		}
 	}
@@ -298,7 +302,7 @@ func TestMissingConnectionIsReportedOnlyWithLoss(t *testing.T) {
 		n := newNetwork(t, 4, false)
 		var kinds []health.Kind
 		for range 4 {
-			n.beat(func(i int, o *members.Own) {
+			n.beat(func(i int, o *membership.Own) {
 				if i == 1 {
 					o.Connected = slices.DeleteFunc(o.Connected, func(a signing.Address) bool { return a == n.address(2) })
 					o.Received[n.address(2)] = received
@@ -321,31 +325,31 @@ func TestEachFaultRaisesOneProblemUntilFixed(t *testing.T) {
 	tests := []struct {
 		name   string
 		kind   health.Kind
-		change func(n *testNetwork, i int, o *members.Own)
+		change func(n *testNetwork, i int, o *membership.Own)
 		want   string // a regular expression, in which NAME1 and NAME2 stand for members 1 and 2
 	}{
-		{"short setting", health.Settings, func(_ *testNetwork, i int, o *members.Own) {
+		{"short setting", health.Settings, func(_ *testNetwork, i int, o *membership.Own) {
 			if i == 1 {
 				o.Settings["GP_FLUSHINTERVAL"] = "1m0s"
 			}
 		}, `^NAME1 .*GP_FLUSHINTERVAL.* 1m0s.*30s`},
-		{"long setting", health.Settings, func(_ *testNetwork, i int, o *members.Own) {
+		{"long setting", health.Settings, func(_ *testNetwork, i int, o *membership.Own) {
 			o.Settings["GP_PAIRS"] = strings.Repeat("ETH-USD,", 20)
 			if i == 1 {
 				o.Settings["GP_PAIRS"] += "BTC-USD"
 			}
 		}, `^NAME1 .*GP_PAIRS\D*$`}, // no digits, so the hash of the value isn't shown
-		{"version with control characters", health.Version, func(_ *testNetwork, i int, o *members.Own) {
+		{"version with control characters", health.Version, func(_ *testNetwork, i int, o *membership.Own) {
 			if i == 1 {
 				o.Version = "2.1\x1b[2J"
 			}
 		}, `^NAME1 .* 2\.1\?\[2J.* 2\.0`},
-		{"separate database", health.Store, func(n *testNetwork, i int, o *members.Own) {
+		{"separate database", health.Store, func(n *testNetwork, i int, o *membership.Own) {
 			if i == 1 {
 				o.Store, o.Waiting, o.WaitingSince = "another", 1, n.now.Add(-10*time.Minute)
 			}
 		}, `^NAME1 .*database.* 10m0s`},
-		{"lost observations", health.Receives, func(n *testNetwork, i int, o *members.Own) {
+		{"lost observations", health.Receives, func(n *testNetwork, i int, o *membership.Own) {
 			if i == 1 {
 				o.Received[n.address(2)] = 4
 			}
@@ -357,7 +361,7 @@ func TestEachFaultRaisesOneProblemUntilFixed(t *testing.T) {
 			n := newNetwork(t, 5, false)
 			name := strings.NewReplacer("NAME1", n.address(1).Short(), "NAME2", n.address(2).Short())
 			for range 3 {
-				n.beat(func(i int, o *members.Own) { test.change(n, i, o) })
+				n.beat(func(i int, o *membership.Own) { test.change(n, i, o) })
 				n.Network(n.now, nil)
 				n.now = n.now.Add(15 * time.Second)
 			}
@@ -489,7 +493,7 @@ func TestForgedHeartbeatDisplacesNobody(t *testing.T) {
 func TestCappedProblemListIsStable(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 31, false)
-	n.beat(func(i int, o *members.Own) {
+	n.beat(func(i int, o *membership.Own) {
 		if i < 14 {
 			o.Received = nil
 		}

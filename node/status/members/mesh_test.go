@@ -7,7 +7,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/wire"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
@@ -18,7 +18,7 @@ func TestAllConnectedRequiresFullMeshOfMembers(t *testing.T) {
 		open      bool
 		peers     int  // the number of other members that this node is connected to
 		nonMember bool // this node also has a peer that isn't a member
-		edit      func(o *members.Own)
+		edit      func(o *membership.Own)
 		elapsed   time.Duration
 		want      bool
 	}{
@@ -28,11 +28,11 @@ func TestAllConnectedRequiresFullMeshOfMembers(t *testing.T) {
 		"an extra non-member":              {peers: 3, nonMember: true},
 		"a non-member replaces a member":   {peers: 2, nonMember: true},
 		"old heartbeats":                   {peers: 3, elapsed: time.Minute},
-		"another member is missing a peer": {peers: 3, edit: func(o *members.Own) { o.Connected = o.Connected[1:] }},
-		"another roster":                   {peers: 3, edit: func(o *members.Own) { o.Settings["GP_SIGNERS"] = "some" }},
+		"another member is missing a peer": {peers: 3, edit: func(o *membership.Own) { o.Connected = o.Connected[1:] }},
+		"another roster":                   {peers: 3, edit: func(o *membership.Own) { o.Settings["GP_SIGNERS"] = "some" }},
 	} {
 		n := newNetwork(t, 4, c.open)
-		n.beat(func(i int, o *members.Own) {
+		n.beat(func(i int, o *membership.Own) {
 			if i == 2 && c.edit != nil {
 				c.edit(o)
 			}

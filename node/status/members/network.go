@@ -1,3 +1,5 @@
+// Package members describes a network's members for the API, the status page and the checks, without judging them. It may
+// use the facts of package membership, but has no state and does no I/O.
 package members
 
 import (
@@ -9,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/membership"
 )
 
 // maxStrangers limits the foreign peers listed in an open network, where anyone can connect with any number of keys.
@@ -16,25 +19,25 @@ const maxStrangers = 8
 
 // Network is a snapshot of a node's view of its network. Durations are in milliseconds.
 type Network struct {
-	Time    consensus.Time  `json:"time"`
-	Name    string          `json:"network"`
-	Self    signing.Address `json:"self"`
-	Members []Member        `json:"members"` // current members by address; if open, all nodes seen
-	Roster  RosterStatus    `json:"roster"`
-	Clock   Clock           `json:"clock"`
+	Time    consensus.Time          `json:"time"`
+	Name    string                  `json:"network"`
+	Self    signing.Address         `json:"self"`
+	Members []Member                `json:"members"` // current members by address; if open, all nodes seen
+	Roster  membership.RosterStatus `json:"roster"`
+	Clock   membership.Clock        `json:"clock"`
 	// Names has the display name of every named address in the roster, including former and future members.
 	Names roster.Names `json:"names,omitempty"`
 
-	Interval   time.Duration    `json:"-"` // Members.Interval
-	Own        *Member          `json:"-"` // this node, even if it is no member; nil until its first heartbeat
-	Joining    []Member         `json:"-"` // those of Roster.Next
-	Foreign    []Foreign        `json:"-"` // by address
-	Duplicates []Duplicate      `json:"-"` // by address
-	Conflicts  []RosterConflict `json:"-"` // by address
+	Interval   time.Duration               `json:"-"` // Members.Interval
+	Own        *Member                     `json:"-"` // this node, even if it is no member; nil until its first heartbeat
+	Joining    []Member                    `json:"-"` // those of Roster.Next
+	Foreign    []Foreign                   `json:"-"` // by address
+	Duplicates []membership.Duplicate      `json:"-"` // by address
+	Conflicts  []membership.RosterConflict `json:"-"` // by address
 }
 
 // Expiry returns how long a status heartbeat keeps its member alive.
-func (n *Network) Expiry() time.Duration { return aliveIntervals * n.Interval }
+func (n *Network) Expiry() time.Duration { return membership.AliveIntervals * n.Interval }
 
 // Foreign is a gossip-price peer that can't join this network, because its protocol version or network name
 // differs.
@@ -45,39 +48,34 @@ type Foreign struct {
 	Text         string // a description of the mismatch
 }
 
-// Network describes the members. connected lists those that are connected to this node, and foreign must be ordered
-// oldest first. Network also notes which connections have closed, so call it every few seconds.
-func (m *Members) Network(now time.Time, connected []signing.Address, foreign ...Foreign) Network {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.noteConnections(now, connected)
-	if m.policy.Open() {
+// Describe describes the members in a survey. foreign must be ordered oldest first.
+func Describe(facts *membership.Survey, foreign ...Foreign) Network {
+	if facts.Policy.Open() {
 		foreign = foreign[:min(len(foreign), maxStrangers)]
 	}
-	s := survey{Members: m, now: now, connected: connected, foreign: foreign, rosters: m.countVotes(now)}
-	s.ownSoon = m.ownView(now.Add(Horizon), m.policy.At(now.Add(Horizon)))
+	s := survey{Survey: facts, foreign: foreign}
 	n := Network{
-		Time:       consensus.Time{Time: now},
-		Name:       m.policy.Network,
-		Self:       m.self,
-		Members:    s.describeAll(m.addresses(s.rosters.term)),
-		Roster:     m.describeRoster(now, s.rosters),
-		Clock:      m.compareClocks(now),
-		Names:      m.policy.Members().Names(),
-		Interval:   m.interval(),
+		Time:       consensus.Time{Time: s.Now},
+		Name:       s.Policy.Network,
+		Self:       s.Self,
+		Members:    s.describeAll(s.Addresses),
+		Roster:     s.Roster,
+		Clock:      s.Clock,
+		Names:      s.Policy.Members().Names(),
+		Interval:   s.Interval,
 		Foreign:    slices.SortedFunc(slices.Values(foreign), func(a, b Foreign) int { return a.Address.Compare(b.Address) }),
-		Duplicates: m.findDuplicates(now),
-		Conflicts:  m.findConflicts(now, s.rosters),
+		Duplicates: s.Duplicates,
+		Conflicts:  s.Conflicts,
 	}
-	if m.own != nil {
-		n.Own = new(s.describe(m.self))
+	if _, hasSent := s.Heard[s.Self]; hasSent {
+		n.Own = new(s.describe(s.Self))
 	}
 	if n.Roster.Next != nil {
 		n.Joining = s.describeAll(n.Roster.Next.Joining)
 	}
 	for i := range n.Members {
 		member := &n.Members[i]
-		if member.Address != m.self && !member.Connected && n.hasLostPeer(i) {
+		if member.Address != s.Self && !member.Connected && n.hasLostPeer(i) {
 			member.LostConnection = true
 		}
 	}
@@ -93,29 +91,6 @@ func (n *Network) hasLostPeer(i int) bool {
 		isNewer := peer.LastHeard.After(member.LastHeard.Time)
 		return isNewer && len(peer.ConnectedTo) > 0 && !slices.Contains(peer.ConnectedTo, i)
 	})
-}
-
-// addresses returns the members to list, in ascending order.
-func (m *Members) addresses(term roster.Term) []signing.Address {
-	if !term.Open {
-		return term.Members
-	}
-	addresses := append(slices.Collect(maps.Keys(m.heard)), m.self)
-	slices.SortFunc(addresses, signing.Address.Compare)
-	return addresses
-}
-
-// noteConnections records which members have connected or disconnected.
-func (m *Members) noteConnections(now time.Time, connected []signing.Address) {
-	for _, h := range m.heard {
-		isConnected, wasConnected := slices.Contains(connected, h.Signer), !h.connectedSince.IsZero()
-		switch {
-		case isConnected && !wasConnected:
-			h.connectedSince = now
-		case wasConnected && !isConnected:
-			h.connectedSince, h.disconnected = time.Time{}, true
-		}
-	}
 }
 
 // Reception reports how well the observations of Members[from] reach the other members. rates maps each

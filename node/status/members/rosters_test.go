@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/status/members"
+	"github.com/gossip-price/gossip-price/node/membership"
 )
 
 // withFiles returns nodes that have exchanged heartbeats. Each has a roster file with all members and a quorum of 3,
@@ -76,7 +76,7 @@ func TestOutvotedNodeNeverWrites(t *testing.T) {
 				if node.Network(now, nil).Roster.Outvoted {
 					outvoted = append(outvoted, i)
 				}
-				if node.Writes(now, "store", time.Second) {
+				if node.schedule.Writes(now, "store", time.Second) {
 					writers = append(writers, i)
 				}
 			}
@@ -124,7 +124,7 @@ func TestOfflineMembersOutvoteOnlyStaleRoster(t *testing.T) {
 	} {
 		n := newNetwork(t, 4, false)
 		node := n.withFiles(test.files...)[0]
-		if got := node.Writes(n.now.Add(time.Hour), "store", time.Second); got != test.writes {
+		if got := node.schedule.Writes(n.now.Add(time.Hour), "store", time.Second); got != test.writes {
 			t.Errorf("%s: Writes = %v, want %v", name, got, test.writes)
 		}
 	}
@@ -135,11 +135,11 @@ func TestStartingNodeWaitsForHeartbeatsBeforeWriting(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
 	alone := n.withFiles("")[0]
-	if _, err := alone.Heartbeat(n.now, n.keys[0], &members.Own{Started: n.now}); err != nil {
+	if _, err := alone.Heartbeat(n.now, n.keys[0], &membership.Own{Started: n.now}); err != nil {
 		t.Fatal(err)
 	}
 	for after, want := range map[time.Duration]bool{29 * time.Second: false, 30 * time.Second: true} {
-		if got := alone.Writes(n.now.Add(after), "store", time.Second); got != want {
+		if got := alone.schedule.Writes(n.now.Add(after), "store", time.Second); got != want {
 			t.Errorf("after %v: Writes = %v, want %v", after, got, want)
 		}
 	}
@@ -234,7 +234,7 @@ func TestFutureMemberDoesNotAffectWriting(t *testing.T) {
 		node := n.withDates(0, coming)
 		n.deliver(n.withDates(1, coming, own), node, 0)
 		for second := range 40 {
-			if !node.Writes(n.now.Add(time.Duration(second)*time.Second), "store", time.Second) {
+			if !node.schedule.Writes(n.now.Add(time.Duration(second)*time.Second), "store", time.Second) {
 				t.Fatalf("%q: the only member has Writes = false after %d s, want true", own, second)
 			}
 		}
@@ -259,7 +259,7 @@ func TestSignerListWithOtherMembersIsReported(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 2, false)
 	node := n.withDates(0, "")
-	sameQuorum := func(own *members.Own) { own.Settings["GP_MINIMUMSIGNERCOUNT"] = "1" }
+	sameQuorum := func(own *membership.Own) { own.Settings["GP_MINIMUMSIGNERCOUNT"] = "1" }
 	if err := node.Receive(n.now, n.heartbeat(1, 0, sameQuorum)); err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package history
+package sources
 
 import (
 	"cmp"
@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/status/agreement"
 )
@@ -114,59 +112,6 @@ func (p PairSources) Join(separator string) string {
 // isSplit reports whether every price is far from the others, so that none can be blamed.
 func (p PairSources) isSplit() bool {
 	return !slices.ContainsFunc(p.Answers, func(a SourceAnswer) bool { return a.Price != nil && !a.Far })
-}
-
-// Fetched records the sources' responses in an attempt. quotes may cover only some pairs; the state of the
-// others is kept.
-func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.forgetFutureAttempts()
-	a := h.ensureAttempt(wanted)
-	a.fetched = newFetched(quotes)
-	h.recordHalts(a, quotes)
-	h.recordCaps(quotes)
-	h.rejudge(a.Round)
-	h.trimMemory(a)
-
-	// Track source health from a round's first fetch only. Later attempts fetch just the pairs without a
-	// price.
-	if wanted.Round != h.sources.round && len(quotes) > 0 {
-		h.sources.recordRound(&h.policy, wanted.Round, quotes)
-	}
-}
-
-// describeSources returns the sources' last responses for each pair in a round and for the legs that convert
-// them, sorted by pair. A leg is shown as its oldest user saw it, so that a retry for another pair doesn't replace it.
-func (h *History) describeSources(attempts []*attempt, only price.Pair) (list []PairSources) {
-	var quotes []price.Quote
-	seen := map[price.Pair]bool{}
-	for _, a := range slices.Backward(attempts) {
-		for i, p := range a.fetched.pairs {
-			if (only == "" || p.pair == only) && !seen[p.pair] && !h.isSignedBeforeStart(attempts, p.pair) {
-				seen[p.pair] = true
-				quotes = append(quotes, a.fetched.quote(i))
-			}
-		}
-	}
-	slices.Reverse(quotes)
-	for _, q := range OncePerPair(WithLegs(quotes), func(q price.Quote) price.Pair { return q.Pair }) {
-		q.Pair = PairOf(q.Pair)
-		if !h.isSignedBeforeStart(attempts, q.Pair) {
-			list = append(list, SourcesOf(q, h.policy.MaxDeviation))
-		}
-	}
-	slices.SortFunc(list, func(a, b PairSources) int { return cmp.Compare(a.Pair, b.Pair) })
-	return list
-}
-
-// isSignedBeforeStart reports whether a round's price for a pair rests only on observations from before the node
-// started. Whatever the node has fetched since says nothing about that price, even if the certificate arrived later.
-func (h *History) isSignedBeforeStart(attempts []*attempt, pair price.Pair) bool {
-	a := firstCertified(attempts, pair)
-	started := h.started.Truncate(time.Millisecond) // like an observation's time
-	isSinceStart := func(o *consensus.Observation) bool { return !o.ObservedAt.Before(started) }
-	return a != nil && !slices.ContainsFunc(a.certificate(pair).Observations, isSinceStart)
 }
 
 // SourcesOf returns the per-source details of a quote. maxDeviation is GP_MAXDEVIATION in ppm.

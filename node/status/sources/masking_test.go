@@ -1,4 +1,4 @@
-package history_test
+package sources_test
 
 import (
 	"cmp"
@@ -31,7 +31,7 @@ func TestLastingProblemOfOnePairDoesNotHideAnother(t *testing.T) {
 	}
 	for earlier, wantEarlier := range states {
 		for later, wantLater := range states {
-			f := fetcher{History: newNetwork(t, btc, eth, "SOL-USD").history()}
+			f := fetcher{tracker: newTracker(btc, eth, "SOL-USD")}
 			for _, own := range [][2]string{{"", ""}, {earlier, ""}, {earlier, later}} {
 				f.repeat(8, func() []price.Quote {
 					return []price.Quote{f.moving(t, btc, own[0]), f.moving(t, eth, own[1]), f.moving(t, "SOL-USD", "")}
@@ -50,7 +50,7 @@ func TestLastingProblemOfOnePairDoesNotHideAnother(t *testing.T) {
 // A market often stops trading some time before it is delisted.
 func TestDelistingIsNotAFaultOfTheSource(t *testing.T) {
 	t.Parallel()
-	f := fetcher{History: newNetwork(t, btc, eth).history()}
+	f := fetcher{tracker: newTracker(btc, eth)}
 	fetch := func(ofBTC, ofETH string) health.Check {
 		f.repeat(8, func() []price.Quote { return []price.Quote{f.moving(t, btc, ofBTC), f.moving(t, eth, ofETH)} })
 		return f.check()
@@ -60,10 +60,10 @@ func TestDelistingIsNotAFaultOfTheSource(t *testing.T) {
 	if got.State != health.Warning || got.Detail != "source0 no longer lists BTC-USD" || strings.Contains(got.Remedy, "replace") {
 		t.Errorf("got %+v, want a warning about the delisting alone, and no advice to replace the source", got)
 	}
-	if s := f.Sources()[0]; s.Rounds != 0 || s.Frozen != "" {
+	if s := f.States()[0]; s.Rounds != 0 || s.Frozen != "" {
 		t.Errorf("got %+v, want no bad rounds and nothing frozen", s)
 	}
-	if got := f.Sources()[0].Delisted.Rounds; got != 8 { // source_bad_rounds includes them
+	if got := f.States()[0].Delisted.Rounds; got != 8 { // source_bad_rounds includes them
 		t.Errorf("got a delisting of %d rounds, want 8", got)
 	}
 	f.repeat(1, func() []price.Quote { return []price.Quote{f.moving(t, btc, "-"), f.moving(t, eth, "")} })
@@ -83,7 +83,7 @@ func TestDelistingIsNotAFaultOfTheSource(t *testing.T) {
 
 func TestSourceThatAlternatesBetweenUnlistedAndWrongIsReported(t *testing.T) {
 	t.Parallel()
-	f := fetcher{History: newNetwork(t, btc, eth).history()}
+	f := fetcher{tracker: newTracker(btc, eth)}
 	for _, own := range []string{"", "3300", "u", "3300", "u", "3300"} {
 		f.repeat(1, func() []price.Quote { return []price.Quote{f.moving(t, btc, own), f.moving(t, eth, "")} })
 	}
@@ -94,7 +94,7 @@ func TestSourceThatAlternatesBetweenUnlistedAndWrongIsReported(t *testing.T) {
 
 func TestClosedMarketDoesNotHideASourceThatIsDown(t *testing.T) {
 	t.Parallel()
-	f := fetcher{History: newNetwork(t, btc, eth).history()}
+	f := fetcher{tracker: newTracker(btc, eth)}
 	f.repeat(3, func() []price.Quote {
 		closed := quoteOf(t, btc, "- -")
 		closed.Err, closed.Sources[1].Err = price.ErrHalted, price.ErrHalted

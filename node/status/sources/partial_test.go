@@ -1,4 +1,4 @@
-package history_test
+package sources_test
 
 import (
 	"strings"
@@ -25,7 +25,7 @@ func TestSourceProblemsSurviveFetchingPairsInTurn(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := newNetwork(t, btc, eth).history()
+			h := newTracker(btc, eth)
 			texts := map[price.Pair]string{eth: c.eth, btc: c.btc}
 			for i, pair := range []price.Pair{eth, btc, eth, eth, btc, btc, btc} {
 				q := quoteOf(t, pair, strings.Replace(texts[pair], unlisted, "- 5 5", 1))
@@ -34,7 +34,7 @@ func TestSourceProblemsSurviveFetchingPairsInTurn(t *testing.T) {
 				}
 				h.Fetched(consensus.Attempt{Round: first + 30*consensus.Round(i)}, []price.Quote{q})
 			}
-			if s := h.Sources()[0]; !message.Mentions(s.Problem, c.problem) || (s.Problem == "") != (c.problem == "") ||
+			if s := h.States()[0]; !message.Mentions(s.Problem, c.problem) || (s.Problem == "") != (c.problem == "") ||
 				s.Rounds != c.rounds || s.NotAsked != 0 {
 				t.Errorf("got %+v, want %q for %d rounds", s, c.problem, c.rounds)
 			}
@@ -44,14 +44,14 @@ func TestSourceProblemsSurviveFetchingPairsInTurn(t *testing.T) {
 
 func TestFrozenSourceIsDetectedWithPairsInTurn(t *testing.T) {
 	t.Parallel()
-	h := newNetwork(t, btc, eth).history()
+	h := newTracker(btc, eth)
 	for i := range 16 {
 		q := quoteOf(t, eth, "3000")
 		if i%2 == 1 {
 			q = quoteOf(t, btc, "90000."+strings.Repeat("1", i))
 		}
 		h.Fetched(consensus.Attempt{Round: first + 600*consensus.Round(i)}, []price.Quote{q})
-		if got := h.Sources()[0].Frozen; strings.HasPrefix(got, "ETH-USD has been stuck") != (i >= 12) {
+		if got := h.States()[0].Frozen; strings.HasPrefix(got, "ETH-USD has been stuck") != (i >= 12) {
 			t.Errorf("round %d: Frozen = %q, want ETH-USD stuck from round 12 on", i, got)
 		}
 	}

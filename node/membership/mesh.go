@@ -1,10 +1,11 @@
-package members
+package membership
 
 import (
 	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/wire"
 )
 
 // This file decides whether the members need each other's forwarded messages.
@@ -64,4 +65,25 @@ func (m *Members) AllConnected(now time.Time, peers []signing.Address) bool {
 		connectedTo, _ := m.decodeLinks(h.Status, rosters)
 		return len(connectedTo) < others
 	})
+}
+
+// decodeLinks decodes a status's connection bits and observation counts. Both results are empty if the sender
+// has a different roster, because its indexes then refer to different members.
+func (m *Members) decodeLinks(status *wire.Status, rosters *vote) (connectedTo, received []int) {
+	connectedTo = make([]int, 0, len(rosters.term.Members))
+	received = make([]int, 0, len(rosters.term.Members))
+	if m.own == nil || !rosters.listsSameMembers(status) {
+		return connectedTo, received
+	}
+	bits := status.GetConnected()
+	counts := status.GetReceived()
+	for i := range rosters.term.Members {
+		if i/8 < len(bits) && bits[i/8]&(1<<(i%8)) != 0 {
+			connectedTo = append(connectedTo, i)
+		}
+		if i < len(counts) {
+			received = append(received, int(counts[i]))
+		}
+	}
+	return connectedTo, received
 }

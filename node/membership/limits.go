@@ -1,10 +1,8 @@
-package members
+package membership
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
-	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -18,8 +16,6 @@ const (
 	limitsBudget = 4 << 10
 	// entryOverhead is how many bytes the wire format adds to each setting, at most.
 	entryOverhead = 8
-	// maxDescribedLimits is how many differing pairs are described for each member.
-	maxDescribedLimits = 5
 )
 
 // withLimits returns a copy of a status with the limits of the next pairs.
@@ -69,15 +65,4 @@ func (m *Members) OtherLimits(member signing.Address) map[price.Pair]price.Limit
 		return h.limits
 	}
 	return nil
-}
-
-// describeLimits adds a member's differing limits to its differing settings.
-func (m *Members) describeLimits(member *Member, h *heartbeat) {
-	if len(h.limits) > 0 {
-		member.OtherSettings = append(member.OtherSettings, "GP_FEEDS")
-	}
-	pairs := slices.Sorted(maps.Keys(h.limits))
-	for _, pair := range pairs[:min(len(pairs), maxDescribedLimits)] {
-		member.Differs = append(member.Differs, fmt.Sprintf("%s has %s (%s on this node)", pair, h.limits[pair], m.policy.Limits[pair]))
-	}
 }

@@ -1,4 +1,4 @@
-package members
+package membership
 
 import (
 	"slices"

@@ -1,10 +1,11 @@
-package history
+package sources
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -12,8 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// This file derives each price source's SourceState, which the sources check reports. An overloaded node fetches only
-// some of its pairs in each round, so the state derives from the most recent result for every pair (source_result.go),
+// This file derives each price source's State, which the sources check reports. An overloaded node fetches only
+// some of its pairs in each round, so the state derives from the most recent result for every pair (result.go),
 // not just from the last fetch.
 //
 // A source is examined at two levels. If it returned no price at all in a round, that is its problem, and the pairs'
@@ -25,8 +26,8 @@ import (
 //
 // Delisted pairs, frozen prices (frozen.go) and pairs that no other source confirms are reported separately.
 
-// SourceState is a price source's health as of the last round.
-type SourceState struct {
+// State is a price source's health as of the last round.
+type State struct {
 	Source   string
 	Distance int64  // largest deviation of any pair from the other sources' median, in ppm
 	Rounds   int    // consecutive rounds with the longest-running problem; 0 if there is none but a delisting
@@ -46,72 +47,18 @@ type Delisted struct {
 	Rounds int // the longest time without a good price for one of them
 }
 
-// Sources returns the current health of each price source, in order of first use.
-func (h *History) Sources() []SourceState {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	var states []SourceState
-	for _, tracker := range h.sources.trackers {
-		states = append(states, tracker.SourceState)
-	}
-	return states
-}
-
-// sourceTrackers tracks the health of all price sources across rounds.
-type sourceTrackers struct {
-	round    consensus.Round  // round of the last fetch
-	trackers []*sourceTracker // in order of first use
-	fetched  cursor           // the pairs fetched so far; bounded by GP_PAIRS
-
-	thin map[price.Pair]thinPair // bounded by GP_PAIRS and their legs
-}
-
 // sourceTracker tracks the health of one price source.
 type sourceTracker struct {
-	SourceState
+	State
 	emptyRounds int             // consecutive rounds without any price
-	pairs       cursor          // indexes results
 	results     []pairResult    // one per pair or leg that the source was used for, sorted by pair
 	lastMove    consensus.Round // last round in which any unpegged price changed
 }
 
-// recordRound updates the trackers from a round's first fetch.
-func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.Round, quotes []price.Quote) {
-	t.round = round
-	for i := range quotes {
-		t.fetched.insert(quotes[i].Pair)
-	}
-	quotes = WithLegs(quotes)
-	for k := range quotes {
-		q := &quotes[k]
-		t.recordThin(q)
-		all := mediansOf(q)
-		for i := range q.Sources {
-			t.tracker(q.Sources[i].Source).recordResult(round, q, &q.Sources[i], &all)
-		}
-	}
-	hasFetchedAll := len(t.fetched.pairs) >= len(policy.Pairs)
-	for _, s := range t.trackers {
-		s.updateState(round, policy.MaxDeviation, hasFetchedAll)
-	}
-}
-
-// tracker returns a source's tracker, creating it on first use.
-func (t *sourceTrackers) tracker(name string) *sourceTracker {
-	for _, s := range t.trackers {
-		if s.Source == name {
-			return s
-		}
-	}
-	s := &sourceTracker{SourceState: SourceState{Source: name}}
-	t.trackers = append(t.trackers, s)
-	return s
-}
-
 // recordResult records the source's part of a quote.
 func (s *sourceTracker) recordResult(round consensus.Round, q *price.Quote, source *price.SourcePrice, all *medians) {
-	position, isNew := s.pairs.insert(q.Pair)
-	if isNew {
+	position := sort.Search(len(s.results), func(i int) bool { return s.results[i].pair >= q.Pair })
+	if position == len(s.results) || s.results[position].pair != q.Pair {
 		s.results = slices.Insert(s.results, position, pairResult{pair: q.Pair})
 	}
 	r := &s.results[position]
@@ -128,7 +75,7 @@ func (s *sourceTracker) recordResult(round consensus.Round, q *price.Quote, sour
 	}
 }
 
-// updateState derives the SourceState, once a round's results have been recorded. hasFetchedAll says whether the node
+// updateState derives the State, once a round's results have been recorded. hasFetchedAll says whether the node
 // has fetched each of its pairs at least once. Until then, nobody can tell that a source lists none of them.
 func (s *sourceTracker) updateState(round consensus.Round, maxDeviation uint64, hasFetchedAll bool) {
 	s.Frozen = s.describeFrozen(round)

@@ -1,4 +1,4 @@
-package history_test
+package sources_test
 
 import (
 	"fmt"
@@ -36,12 +36,12 @@ func TestUnchangedSourceIsReportedAsFrozen(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := newNetwork(t, btc, eth).history()
+			h := newTracker(btc, eth)
 			fetch := func(i int, ethTexts, btcTexts string) string {
 				number := strings.NewReplacer("N", fmt.Sprintf("%d1", i))
 				h.Fetched(consensus.Attempt{Round: first + consensus.Round(i*int(c.round/time.Second))},
 					[]price.Quote{quoteOf(t, eth, number.Replace(ethTexts)), quoteOf(t, btc, number.Replace(btcTexts))})
-				return h.Sources()[0].Frozen
+				return h.States()[0].Frozen
 			}
 			for i := range 100 {
 				got := fetch(i, c.eth, c.btc)
@@ -60,27 +60,27 @@ func TestUnchangedSourceIsReportedAsFrozen(t *testing.T) {
 // A round in which the source wasn't queried neither resets nor hides the freeze.
 func TestSourceStaysFrozenAcrossSkippedRounds(t *testing.T) {
 	t.Parallel()
-	h := newNetwork(t, btc, eth).history()
+	h := newTracker(btc, eth)
 	for i := range 14 {
 		texts := []string{"3000", "x"}[i%2]
 		h.Fetched(consensus.Attempt{Round: first + consensus.Round(600*i)}, []price.Quote{quoteOf(t, eth, texts)})
 	}
 	want := "ETH-USD…3000…" + input.FormatTime(first.Start())
-	if s := h.Sources()[0]; !message.Mentions(s.Frozen, want) || s.NotAsked != 1 {
+	if s := h.States()[0]; !message.Mentions(s.Frozen, want) || s.NotAsked != 1 {
 		t.Errorf("got %+v, want Frozen with %q and NotAsked = 1", s, want)
 	}
 }
 
 func TestHaltResetsFrozenSource(t *testing.T) {
 	t.Parallel()
-	h := newNetwork(t, eth).history()
+	h := newTracker(eth)
 	for i := range 20 {
 		q := quoteOf(t, eth, "3000")
 		if i >= 8 && i < 18 {
 			q = price.Quote{Pair: eth, Err: price.ErrHalted, Sources: []price.SourcePrice{{Source: q.Sources[0].Source, Err: price.ErrHalted}}}
 		}
 		h.Fetched(consensus.Attempt{Round: first + consensus.Round(600*i)}, []price.Quote{q})
-		if got, want := h.Sources()[0].Frozen != "", i == 6 || i == 7; got != want {
+		if got, want := h.States()[0].Frozen != "", i == 6 || i == 7; got != want {
 			t.Errorf("round %d: frozen is %t, want %t", i, got, want)
 		}
 	}
@@ -88,12 +88,12 @@ func TestHaltResetsFrozenSource(t *testing.T) {
 
 func TestNoFrozenSourceWhenTheClockIsSetBack(t *testing.T) {
 	t.Parallel()
-	h := newNetwork(t, eth).history()
+	h := newTracker(eth)
 	for i := range 8 {
 		round := first - 30*consensus.Round(i)
 		h.Fetched(consensus.Attempt{Round: round}, []price.Quote{quoteOf(t, eth, "3000")})
 	}
-	if got := h.Sources()[0].Frozen; got != "" {
+	if got := h.States()[0].Frozen; got != "" {
 		t.Errorf("after a few short rounds: Frozen = %q, want empty", got)
 	}
 }

@@ -1,11 +1,11 @@
-// Package members tracks a network's members through their status heartbeats, and describes them without judging them.
-// It may use consensus and the verdicts of package agreement, but does no I/O and reads no clock.
+// Package membership tracks a network's members through their status heartbeats. It may use consensus, but does no I/O and
+// reads no clock.
 //
-// heartbeat.go creates and receives heartbeats. The other files derive state from each member's latest heartbeat: whose
-// turn it is to write to the database (store.go), the view of the network (network.go and member.go), clocks (clock.go),
-// roster agreement (rosters.go), keys that are in use twice (duplicates.go), pairs' limits (limits.go), and whether anyone
-// needs forwarded messages (mesh.go). Rule numbers refer to docs/internals/protocol.md.
-package members
+// heartbeat.go creates and receives heartbeats. Signing and storing rely on what the other files derive from each member's
+// latest one: whether anyone needs forwarded messages (mesh.go), pairs' limits (limits.go), roster agreement (rosters.go),
+// and who may write to the database (store.go). survey.go hands all of it to monitoring, along with the clocks (clock.go)
+// and keys that are in use twice (duplicates.go). Rule numbers refer to docs/internals/protocol.md.
+package membership
 
 import (
 	"sync"
@@ -21,8 +21,8 @@ const (
 	// Rule 8.7: each member sends a heartbeat every 15 s. Above 64 members, the interval grows in proportion.
 	shortestInterval = 15 * time.Second
 	manyMembers      = 64
-	// Rule 8.7: a member is alive if its last heartbeat's clock is within three intervals of this node's.
-	aliveIntervals = 3
+	// AliveIntervals is how many intervals a heartbeat's clock may be from this node's for its member to be alive (rule 8.7).
+	AliveIntervals = 3
 	// Rule 8.7: maxForwarded heartbeats per member and interval allow for a change of hears_all and one of blocked_by.
 	maxForwarded = 3
 	// maxOpen limits the number of members tracked in an open network.
@@ -88,12 +88,12 @@ func (m *Members) Interval() time.Duration {
 
 // alive reports whether the clock in a heartbeat is close to this node's.
 func (m *Members) alive(now time.Time, h *heartbeat) bool {
-	return now.Sub(h.Clock).Abs() <= aliveIntervals*m.interval()
+	return now.Sub(h.Clock).Abs() <= AliveIntervals*m.interval()
 }
 
 // arrivedRecently is like alive, but uses the arrival time, so it also works for a member with a wrong clock.
 func (m *Members) arrivedRecently(now time.Time, h *heartbeat) bool {
-	return now.Sub(h.arrived).Abs() <= aliveIntervals*m.interval()
+	return now.Sub(h.arrived).Abs() <= AliveIntervals*m.interval()
 }
 
 func (m *Members) interval() time.Duration {
@@ -102,4 +102,12 @@ func (m *Members) interval() time.Duration {
 		members = len(m.heard) + 1
 	}
 	return shortestInterval * time.Duration(max(members, manyMembers)) / manyMembers
+}
+
+// lastHeartbeat returns the last heartbeat of a member or of this node, or nil.
+func (m *Members) lastHeartbeat(a signing.Address) *heartbeat {
+	if a == m.self {
+		return m.own
+	}
+	return m.heard[a]
 }

@@ -1,4 +1,4 @@
-package history
+package sources
 
 import (
 	"errors"
@@ -10,7 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// This file follows one source's results for one pair. source_state.go sums them up for each source.
+// This file follows one source's results for one pair. state.go sums them up for each source.
 
 // persistentRounds is how many fetches in a row make a problem persistent, as in the sources check. That includes a
 // pair that is thin, or whose other sources all fail.
@@ -105,4 +105,9 @@ func (r *pairResult) problem() string {
 		return fmt.Sprintf("no price for %s: %v", r.pair, r.err)
 	}
 	return fmt.Sprintf("%s is %s away from the other sources", r.pair, global.Percent(r.distance, 2))
+}
+
+// isHalted reports whether a halt of a source or of its pair excuses a missing price.
+func isHalted(q *price.Quote, source *price.SourcePrice) bool {
+	return errors.Is(source.Err, price.ErrHalted) || errors.Is(q.Err, price.ErrHalted)
 }

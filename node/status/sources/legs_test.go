@@ -1,4 +1,4 @@
-package history_test
+package sources_test
 
 import (
 	"testing"
@@ -6,12 +6,11 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/status/history"
 )
 
-// fetcher feeds a history with rounds that are ten minutes apart.
+// fetcher feeds a tracker with rounds that are ten minutes apart.
 type fetcher struct {
-	*history.History
+	tracker
 	rounds int
 }
 
@@ -24,7 +23,7 @@ func (f *fetcher) repeat(rounds int, quotes func() []price.Quote) {
 
 func (f *fetcher) check() health.Check {
 	policy := consensus.Policy{MaxDeviation: 10_000}
-	return health.JudgeOne("sources", health.Snapshot{Policy: policy, Sources: f.Sources(), Thin: f.Thin()})
+	return health.JudgeOne("sources", health.Snapshot{Policy: policy, Sources: f.States(), Thin: f.Thin()})
 }
 
 // BTC-USD is signed, and the leg of ETH-USD has the same symbols, as a coin and a national currency can. An overloaded
@@ -49,7 +48,7 @@ func TestLegIsCheckedApartFromItsSignedPair(t *testing.T) {
 		token.Sources[0].Source = "rate"
 		token.Sources[0].Conversion = &price.Conversion{Pair: "ETH-BTC", Leg: &leg}
 		for _, inTurn := range []bool{false, true} {
-			f := fetcher{History: newNetwork(t, btc, eth).history()}
+			f := fetcher{tracker: newTracker(btc, eth)}
 			f.repeat(6, func() []price.Quote {
 				quotes := []price.Quote{signed, token}
 				if inTurn {
@@ -60,7 +59,7 @@ func TestLegIsCheckedApartFromItsSignedPair(t *testing.T) {
 			if got := f.check(); (got.State == health.OK) != (c.want == "") || c.want != "" && got.Heading() != c.want {
 				t.Errorf("%+v, in turn = %t: got %q, want %q", c, inTurn, got.Detail, c.want)
 			}
-			if got := f.Sources()[1].NotAsked; got > 1 {
+			if got := f.States()[1].NotAsked; got > 1 {
 				t.Errorf("%+v, in turn = %t: got %d skipped pairs, want at most 1", c, inTurn, got)
 			}
 		}

@@ -1,4 +1,4 @@
-package members
+package membership
 
 import (
 	"cmp"
@@ -17,8 +17,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// maxText is the maximum length, in bytes, of a setting's value in a heartbeat. Longer values are hashed.
-const maxText = 64
+// MaxText is the maximum length, in bytes, of a setting's value in a heartbeat. Longer values are hashed.
+const MaxText = 64
 
 // Own is the status that a node reports in its status heartbeats.
 type Own struct {
@@ -36,7 +36,7 @@ type Own struct {
 	BlockedBy    string                  // a failing check that keeps the node from signing, if any
 }
 
-// Heartbeat signs this node's status and returns the message to publish. Network describes this node from its
+// Heartbeat signs this node's status and returns the message to publish. Survey describes this node from its
 // latest heartbeat. Other nodes ignore heartbeats from non-members.
 func (m *Members) Heartbeat(now time.Time, key signing.Key, own *Own) ([]byte, error) {
 	term := m.policy.At(now)
@@ -102,9 +102,9 @@ func (o *Own) status(members []signing.Address) *wire.Status {
 	}
 }
 
-// shorten returns a setting's value, or its keccak256 hash if it is longer than maxText (rule 8.7).
+// shorten returns a setting's value, or its keccak256 hash if it is longer than MaxText (rule 8.7).
 func shorten(value string) string {
-	if len(value) <= maxText {
+	if len(value) <= MaxText {
 		return value
 	}
 	return signing.Digest(crypto.Keccak256Hash([]byte(value))).String()
