@@ -14,25 +14,6 @@ type conversion struct {
 	rehearse bool
 }
 
-// alterColumns runs a statement that changes the type of some columns of the prices table.
-func (m *migration) alterColumns(ctx context.Context, columns []string, statement string) {
-	views := m.replaceableViews(ctx, columns)
-	m.lock(ctx, views)
-	m.convert(ctx, views, conversion{rewrite: []string{statement}})
-}
-
-// replaceTable replaces the prices table with a new one. build receives the two results of readDefinition.
-func (m *migration) replaceTable(ctx context.Context, build func(definition, attached []string) conversion) {
-	var wholeTable []string // no columns
-	views := m.replaceableViews(ctx, wholeTable)
-	m.lock(ctx, views)
-	definition, attached := m.readDefinition(ctx, "prices")
-	c := build(definition, attached)
-	c.rehearse = true
-	c.rewrite = m.unpublished(ctx, c.rewrite...)
-	m.convert(ctx, views, c)
-}
-
 // convert runs a conversion of the locked prices table. Postgres can't change a column's type or drop a table while a
 // view depends on it, so convert recreates the given views.
 //
@@ -63,16 +44,20 @@ func (m *migration) convert(ctx context.Context, views []string, c conversion) {
 // lock blocks concurrent changes to the table and its views, which would be lost. It locks in the same order as
 // readers, to avoid deadlocks. A view is locked by a no-op ALTER VIEW, because LOCK TABLE would also lock the
 // underlying tables, with the privileges of the view's owner.
-func (m *migration) lock(ctx context.Context, views []string) {
+//
+// It returns the views that depend on the given columns, or on the table if there are none.
+func (m *migration) lock(ctx context.Context, columns ...string) (views []string) {
 	const sameOwner = `SELECT format('ALTER VIEW %s OWNER TO %s', name, relowner::regrole)
 		FROM unnest($1::text[]) WITH ORDINALITY AS views (name, place) JOIN pg_class ON oid = name::regclass
 		ORDER BY place DESC`
+	views = m.replaceableViews(ctx, columns)
 	statements := m.strings(ctx, "read owners of views", sameOwner, views)
 	// Once the table is locked, giving up on another lock would spare nobody, and could undo hours of copying.
 	patient := fmt.Sprintf("SET LOCAL lock_timeout = %d", lockTimeout.Milliseconds())
 	recorded := len(m.ran)
 	m.run(ctx, append(statements, "LOCK TABLE prices", patient)...)
 	m.ran = m.ran[:recorded] // locks are no part of the result
+	return views
 }
 
 // The steps that recreate a relation, as SQL literals that sort in the order of execution.

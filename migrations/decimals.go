@@ -82,7 +82,8 @@ func (m *migration) useSignedDecimals(ctx context.Context, digits string) {
 		changes = append(changes, "DROP CONSTRAINT "+digitsCheck)
 	}
 	changes = append(changes, "ADD CONSTRAINT "+digitsCheck+" CHECK ("+digits+")")
-	m.alterColumns(ctx, priceColumns, "ALTER TABLE prices "+strings.Join(changes, ", "))
+	views := m.lock(ctx, priceColumns...)
+	m.convert(ctx, views, conversion{rewrite: []string{"ALTER TABLE prices " + strings.Join(changes, ", ")}})
 }
 
 // hasSignedDecimals reports whether the table already stores every price as it was signed.

@@ -102,26 +102,26 @@ func (m *migration) convertToPartitions(ctx context.Context, t *pricesTable) {
 	m.rejectChildTables(ctx)
 	m.partitions = true
 	m.noteDumps()
-	m.replaceTable(ctx, func(definition, attached []string) conversion {
-		return conversion{
-			before: slices.Concat([]string{
-				"ALTER TABLE prices RENAME TO prices_unpartitioned",
-				"ALTER TABLE prices_unpartitioned DISABLE ROW LEVEL SECURITY", // a policy must not hide rows from the copy
-				"SET LOCAL default_tablespace = ''",
-				"CREATE TABLE prices (LIKE prices_unpartitioned INCLUDING ALL EXCLUDING INDEXES EXCLUDING STATISTICS) " +
-					"PARTITION BY RANGE (round_time)" + t.tablespace,
-			}, definition, t.automation(true)),
-			rewrite: []string{
-				"SELECT prices_add_partitions(array_agg(DISTINCT date_trunc('month', round_time, 'UTC'))) FROM prices_unpartitioned",
-				fmt.Sprintf("INSERT INTO prices (%[1]s) SELECT %[1]s FROM prices_unpartitioned", t.columns),
-			},
-			// Autovacuum never analyzes a partitioned table.
-			after: slices.Concat([]string{"DROP TABLE prices_unpartitioned"}, attached, []string{"ANALYZE prices"}),
-		}
+	views := m.lock(ctx)
+	definition, attached := m.readDefinition(ctx, "prices")
+	m.convert(ctx, views, conversion{
+		before: slices.Concat([]string{
+			"ALTER TABLE prices RENAME TO prices_unpartitioned",
+			"ALTER TABLE prices_unpartitioned DISABLE ROW LEVEL SECURITY", // a policy must not hide rows from the copy
+			"SET LOCAL default_tablespace = ''",
+			"CREATE TABLE prices (LIKE prices_unpartitioned INCLUDING ALL EXCLUDING INDEXES EXCLUDING STATISTICS) " +
+				"PARTITION BY RANGE (round_time)" + t.tablespace,
+		}, definition, t.automation(true)),
+		rewrite: m.unpublished(ctx,
+			"SELECT prices_add_partitions(array_agg(DISTINCT date_trunc('month', round_time, 'UTC'))) FROM prices_unpartitioned",
+			fmt.Sprintf("INSERT INTO prices (%[1]s) SELECT %[1]s FROM prices_unpartitioned", t.columns)),
+		// Autovacuum never analyzes a partitioned table.
+		after:    slices.Concat([]string{"DROP TABLE prices_unpartitioned"}, attached, []string{"ANALYZE prices"}),
+		rehearse: true,
 	})
 }
 
-// rejectChildTables fails if other tables hold rows of prices. replaceTable would list them among the objects to drop.
+// rejectChildTables fails if other tables hold rows of prices. The conversion would list them among the objects to drop.
 func (m *migration) rejectChildTables(ctx context.Context) {
 	if m.isHypertable(ctx) {
 		m.failf("table prices is a TimescaleDB hypertable, which is already partitioned; run migrate without --partition")
