@@ -171,8 +171,7 @@ func (t *pricesTable) automation(repair bool) (statements []string) {
 // partitions.
 func (m *migration) maintainPartitions(ctx context.Context, t *pricesTable, repair bool) {
 	restrictions := m.strings(ctx, "read privileges on partitions", partitions.Restrictions("'prices'::regclass"))
-	toSecure := m.strings(ctx, "read row-level security of partitions", partitions.ToSecure("'prices'::regclass"))
-	if len(toSecure) > 0 {
+	if strings.Contains(strings.Join(restrictions, ";"), " ENABLE ROW LEVEL SECURITY") {
 		m.noteDumps()
 	}
 	m.run(ctx, append(restrictions, t.automation(repair)...)...)

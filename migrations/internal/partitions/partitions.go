@@ -30,9 +30,14 @@ func Gaps(parent string) string {
 // Restrictions returns a query for the statements that keep the partitions from granting more than parent, a regclass
 // expression. Querying a partition directly bypasses the parent's privileges and policies. Of the default privileges
 // for new tables, a partition keeps at most SELECT, which pg_dump needs. With row-level security, a partition
-// shows the rows that the parent shows, or pg_dump would silently omit them.
+// shows the rows that the parent shows, or pg_dump would silently omit them. The query covers only the
+// partitions that the current user may alter.
 func Restrictions(parent string) string {
-	return fmt.Sprintf(withParts+`
+	return fmt.Sprintf(`WITH parts AS (
+    SELECT oid::regclass AS part, relowner, relacl, relrowsecurity AS secured,
+      ARRAY(SELECT polname::text FROM pg_policy WHERE polrelid = pg_class.oid) AS policies FROM pg_class
+    WHERE relispartition AND pg_partition_root(oid) = %[1]s AND pg_has_role(relowner, 'USAGE')
+  )
   SELECT format('REVOKE %%s ON %%s FROM %%s CASCADE',
     string_agg(concat(privilege_type, ' (' || quote_ident(attname) || ')'), ', '),
     part, coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
@@ -49,23 +54,8 @@ func Restrictions(parent string) string {
     CASE WHEN relrowsecurity THEN '; CREATE POLICY follow_parent ON %%2$s FOR SELECT '
       'USING (EXISTS (SELECT FROM %%1$s p WHERE p.id = %%2$s.id AND p.round_time = %%2$s.round_time))' END),
     %[1]s, part, CASE WHEN wanted THEN 'ENABLE' ELSE 'DISABLE' END)
-  `+fromOutdatedParts+`
+  FROM parts JOIN pg_class ON oid = %[1]s,
+    LATERAL (SELECT relrowsecurity OR secured AND 'follow_parent' <> ANY (policies)) security (wanted)
+  WHERE secured <> wanted OR relrowsecurity <> ('follow_parent' = ANY (policies))
   ORDER BY 1 DESC`, parent)
 }
-
-// ToSecure returns a query for the partitions on which Restrictions enables row-level security.
-func ToSecure(parent string) string {
-	return fmt.Sprintf(withParts+" SELECT part::text FROM (SELECT part, wanted "+fromOutdatedParts+") p WHERE wanted", parent)
-}
-
-// withParts defines the partitions of table %[1]s that the current user may alter.
-const withParts = `WITH parts AS (
-    SELECT oid::regclass AS part, relowner, relacl, relrowsecurity AS secured,
-      ARRAY(SELECT polname::text FROM pg_policy WHERE polrelid = pg_class.oid) AS policies FROM pg_class
-    WHERE relispartition AND pg_partition_root(oid) = %[1]s AND pg_has_role(relowner, 'USAGE')
-  )`
-
-// fromOutdatedParts selects the parts whose row-level security doesn't follow that of table %[1]s.
-const fromOutdatedParts = `FROM parts JOIN pg_class ON oid = %[1]s,
-    LATERAL (SELECT relrowsecurity OR secured AND 'follow_parent' <> ANY (policies)) security (wanted)
-  WHERE secured <> wanted OR relrowsecurity <> ('follow_parent' = ANY (policies))`
