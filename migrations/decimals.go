@@ -2,14 +2,11 @@ package migrations
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
 	"ariga.io/atlas/sql/postgres"
 	"ariga.io/atlas/sql/schema"
-
-	"github.com/gossip-price/gossip-price/global"
 )
 
 // The price columns have one of two types. Both represent the same values, and nodes can write to either.
@@ -21,14 +18,6 @@ const (
 )
 
 var priceColumns = []string{"price", "lowest", "highest"}
-
-// checkDecimals validates Options.Decimals.
-func checkDecimals(decimals string) error {
-	if decimals != "" && decimals != signedDecimals {
-		return fmt.Errorf("%w: invalid decimals %q: must be %s", global.ErrUsage, decimals, signedDecimals)
-	}
-	return nil
-}
 
 // keepDecimals preserves price columns of fixedType. Converting them rewrites the whole table, so the owner
 // chooses when that happens.

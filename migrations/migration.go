@@ -13,6 +13,7 @@ import (
 	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/migrations/internal/review"
 	"github.com/gossip-price/gossip-price/migrations/internal/schemafile"
 
@@ -121,7 +122,7 @@ func (m *migration) run(ctx context.Context, statements ...string) {
 // execute is like run, but executes the statement even in a dry run. db is m.tx, or m.conn between transactions.
 func (m *migration) execute(ctx context.Context, db schema.ExecQuerier, statement string) {
 	m.do(running(statement), func() error {
-		stop := m.reportProgress(statement)
+		stop := m.reportProgress(ctx, statement)
 		_, err := db.ExecContext(ctx, statement)
 		stop()
 		if err == nil {
@@ -152,25 +153,20 @@ func (m *migration) attempt(ctx context.Context, step func()) (failure *pgconn.P
 const firstProgressDelay = 2 * time.Second
 
 // reportProgress reports on a running statement until stop is called.
-func (m *migration) reportProgress(statement string) (stop func()) {
+func (m *migration) reportProgress(ctx context.Context, statement string) (stop func()) {
 	if m.progress == nil {
 		return func() {}
 	}
 	began := time.Now()
-	done := make(chan struct{})
+	ctx, cancel := context.WithCancel(ctx)
 	var reporter sync.WaitGroup
 	reporter.Go(func() {
-		for wait := firstProgressDelay; ; wait *= 2 {
-			select {
-			case <-done:
-				return
-			case <-time.After(wait):
-				m.progress(statement, time.Since(began))
-			}
+		for wait := firstProgressDelay; global.Wait(ctx, wait); wait *= 2 {
+			m.progress(statement, time.Since(began))
 		}
 	})
 	return func() {
-		close(done)
+		cancel()
 		reporter.Wait()
 	}
 }

@@ -25,7 +25,7 @@ func TestProgressReportsBackOffAndStop(t *testing.T) {
 			}
 			reports = append(reports, running)
 		}}
-		stop := m.reportProgress("ALTER")
+		stop := m.reportProgress(t.Context(), "ALTER")
 		<-time.After(time.Minute)
 		stop()
 		<-time.After(time.Minute)
