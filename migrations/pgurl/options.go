@@ -91,11 +91,7 @@ func applyHostaddr(c *pgconn.Config) error {
 	if list == "" {
 		return nil
 	}
-	hosts := []pgconn.FallbackConfig{{Host: c.Host, Port: c.Port}}
-	for _, fallback := range c.Fallbacks {
-		hosts = append(hosts, pgconn.FallbackConfig{Host: fallback.Host, Port: fallback.Port})
-	}
-	hosts = slices.Compact(hosts) // sslmode=prefer lists each host twice
+	hosts := hostsOf(c)
 	addresses := strings.Split(list, ",")
 	byHost := map[string][]string{}
 	for i, host := range hosts {
@@ -119,14 +115,10 @@ func applyTLSVersions(c *pgconn.Config) error {
 	if !knowsLowest || !knowsHighest {
 		return errors.New("ssl_min_protocol_version or ssl_max_protocol_version is invalid; use TLSv1.2 or TLSv1.3")
 	}
-	limit := func(settings *tls.Config) {
-		if settings != nil {
+	for _, attempt := range attemptsOf(c) {
+		if settings := attempt.TLSConfig; settings != nil {
 			settings.MinVersion, settings.MaxVersion = max(settings.MinVersion, lowest), highest
 		}
-	}
-	limit(c.TLSConfig)
-	for _, fallback := range c.Fallbacks {
-		limit(fallback.TLSConfig)
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func Parse(databaseURL string) (*pgxpool.Config, error) {
 		connection.ConnectTimeout = connectTimeout
 	}
 	connection.RuntimeParams["datestyle"] = "ISO" // the only date format that pgx parses
-	if hasSeveralHosts(&connection.Config) {
+	if len(hostsOf(&connection.Config)) > 1 {
 		connection.DialFunc = (&net.Dialer{Timeout: hostTimeout}).DialContext
 		if config.PingTimeout == 0 {
 			config.PingTimeout = hostTimeout // the host behind an idle connection may be down
@@ -78,12 +78,15 @@ func Parse(databaseURL string) (*pgxpool.Config, error) {
 	return config, nil
 }
 
-// hasSeveralHosts reports whether c lists more than one host. It ignores the non-TLS fallback to the same
-// host that sslmode=prefer adds.
-func hasSeveralHosts(c *pgconn.Config) bool {
-	return slices.ContainsFunc(c.Fallbacks, func(other *pgconn.FallbackConfig) bool {
-		return other.Host != c.Host || other.Port != c.Port
-	})
+// attemptsOf returns the connections that pgx tries, in order.
+func attemptsOf(c *pgconn.Config) []*pgconn.FallbackConfig {
+	return append([]*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
+}
+
+// hostsOf returns the hosts that c lists. It ignores the non-TLS fallback to the same host that sslmode=prefer adds.
+func hostsOf(c *pgconn.Config) []*pgconn.FallbackConfig {
+	sameHost := func(a, b *pgconn.FallbackConfig) bool { return a.Host == b.Host && a.Port == b.Port }
+	return slices.CompactFunc(attemptsOf(c), sameHost)
 }
 
 // credentials reloads the certificates, keys and passfile that a URL refers to.

@@ -31,7 +31,7 @@ func keepOptionalTLSPrivate(c *pgconn.Config) {
 
 // isTLSOptional reports whether pgx would try a host both with and without TLS.
 func isTLSOptional(c *pgconn.Config) bool {
-	attempts := append([]*pgconn.FallbackConfig{{Host: c.Host, TLSConfig: c.TLSConfig}}, c.Fallbacks...)
+	attempts := attemptsOf(c)
 	return slices.ContainsFunc(attempts, func(plain *pgconn.FallbackConfig) bool {
 		usesTLS := func(other *pgconn.FallbackConfig) bool { return other.Host == plain.Host && other.TLSConfig != nil }
 		return plain.TLSConfig == nil && slices.ContainsFunc(attempts, usesTLS)
