@@ -17,6 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/rows"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/api"
 )
@@ -36,10 +37,11 @@ const (
 
 // source is a node, a mirror, a database or a file. It is safe for concurrent use.
 type source struct {
-	name     string      // without a password
-	client   *api.Client // set for a node or a mirror
-	database *database   // set for a database
-	stdin    io.Reader   // set if the file is "-"
+	name        string       // without a password
+	client      *api.Client  // set for a node or a mirror
+	databaseURL string       // set for a database, which the mirror queries directly; it needs only read access
+	database    store.Prices // set for a database, by openSources
+	stdin       io.Reader    // set if the file is "-"
 	// replay is 1 if the node last said that its prices are recorded, -1 if live, and 0 until it sends a valid row.
 	replay atomic.Int32
 
@@ -56,11 +58,12 @@ func newSource(name string, stdin io.Reader) (*source, error) {
 	_, err := os.Stat(name)
 	switch {
 	case !isURL && isSQLiteFile(name):
-		return &source{name: name, database: &database{url: "sqlite:" + name}}, nil
+		return &source{name: name, databaseURL: "sqlite:" + name}, nil
 	case !isURL && err == nil: // even if the file's name starts with sqlite:
 		return &source{name: name}, nil
 	case namesDatabase.MatchString(name):
-		return newDatabaseSource(name)
+		databaseURL, err := input.StoreURL(name)
+		return &source{name: config.RedactURL(databaseURL), databaseURL: databaseURL}, err
 	case !isURL:
 		return nil, fmt.Errorf("%w; a URL must start with http://, https://, sqlite: or postgres://", err)
 	}
@@ -73,7 +76,7 @@ func newSource(name string, stdin io.Reader) (*source, error) {
 }
 
 // isFile reports whether the source can only be read as a whole. The others list a time range in pages.
-func (s *source) isFile() bool { return s.client == nil && s.database == nil }
+func (s *source) isFile() bool { return s.client == nil && s.databaseURL == "" }
 
 // shouldReport reports whether a skipped row is new, and within maxReports. Repeated scans see the same rows.
 func (s *source) shouldReport(what string) bool {
@@ -248,7 +251,8 @@ func (s *source) getPage(ctx context.Context, query store.Query) (page, error) {
 
 func (s *source) requestPage(ctx context.Context, q store.Query) (p page, err error) {
 	if s.database != nil {
-		return s.database.list(ctx, q)
+		listed, err := s.database.List(ctx, q)
+		return page{decoded: listed.Rows, Junk: listed.Junk, Next: string(listed.Next)}, err
 	}
 	query := url.Values{"limit": {fmt.Sprint(q.Limit)}}
 	for name, bound := range map[string]time.Time{"since": q.Since, "until": q.Until} {

@@ -13,27 +13,12 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
 // namesDatabase matches a --from that is meant as a database, even a malformed one. It may have a password, so it must
 // not be reported as a missing file.
 var namesDatabase = regexp.MustCompile(`(?i)^\s*(sqlite:|postgres(ql)?:)|(^|\s)(host|dbname|password)\s*=`)
-
-// database is a source that the mirror queries directly. It needs only read access.
-type database struct {
-	url    string
-	prices store.Prices // set by openSources
-}
-
-func newDatabaseSource(text string) (*source, error) {
-	url, err := input.StoreURL(text)
-	if err != nil {
-		return nil, err
-	}
-	return &source{name: config.RedactURL(url), database: &database{url: url}}, nil
-}
 
 // isSQLiteFile reports whether a path is a regular file with SQLite's header. It never reads from a pipe.
 func isSQLiteFile(path string) bool {
@@ -54,14 +39,14 @@ func isSQLiteFile(path string) bool {
 // openSources opens the sources that are databases. Call closeSources even after an error.
 func (m *mirror) openSources(ctx context.Context) (err error) {
 	for _, src := range m.sources {
-		if src.database == nil {
+		if src.databaseURL == "" {
 			continue
 		}
-		if isSameFile(src.database.url, m.Database) { // the reader would release the writer's locks
+		if isSameFile(src.databaseURL, m.Database) { // the reader would release the writer's locks
 			return fmt.Errorf("%w: --from %s is the database to copy into; pass another as --database",
 				global.ErrUsage, src.name)
 		}
-		if src.database.prices, err = store.OpenReader(ctx, src.database.url); err != nil {
+		if src.database, err = store.OpenReader(ctx, src.databaseURL); err != nil {
 			return fmt.Errorf("--from: %w", err)
 		}
 	}
@@ -70,8 +55,8 @@ func (m *mirror) openSources(ctx context.Context) (err error) {
 
 func (m *mirror) closeSources() {
 	for _, src := range m.sources {
-		if src.database != nil && src.database.prices != nil {
-			_ = src.database.prices.Close() // nothing was written
+		if src.database != nil {
+			_ = src.database.Close() // nothing was written
 		}
 	}
 }
@@ -87,16 +72,11 @@ func isSameFile(a, b string) bool {
 	return os.SameFile(stat(a), stat(b)) // false if either is nil
 }
 
-func (d *database) list(ctx context.Context, q store.Query) (page, error) {
-	listed, err := d.prices.List(ctx, q)
-	return page{decoded: listed.Rows, Junk: listed.Junk, Next: string(listed.Next)}, err
-}
-
 // checkCopy reports why the copy of a database may be incomplete, before the operator deletes the original.
 func (m *mirror) checkCopy(ctx context.Context, src *source, notes *printer) error {
-	others, err := src.database.otherNetworks(ctx, m.policy.Network)
+	others, err := otherNetworks(ctx, src.database, m.policy.Network)
 	var restriction string
-	if db, ok := src.database.prices.(store.Restricted); ok && err == nil {
+	if db, ok := src.database.(store.Restricted); ok && err == nil {
 		restriction, err = db.Restriction(ctx)
 	}
 	if err != nil {
@@ -113,8 +93,8 @@ func (m *mirror) checkCopy(ctx context.Context, src *source, notes *printer) err
 }
 
 // otherNetworks returns the database's other networks. It fails if the database has no rows for this one.
-func (d *database) otherNetworks(ctx context.Context, network string) ([]string, error) {
-	networks, err := store.NewSeries(d.prices, network, store.Pace{}, time.Now).Networks(ctx)
+func otherNetworks(ctx context.Context, database store.Prices, network string) ([]string, error) {
+	networks, err := store.NewSeries(database, network, store.Pace{}, time.Now).Networks(ctx)
 	switch {
 	case err != nil || slices.Contains(networks, network):
 		return slices.DeleteFunc(networks, func(name string) bool { return name == network }), err
