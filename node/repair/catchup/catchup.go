@@ -179,7 +179,7 @@ func (s *Syncer) dueJobs(schedule *schedule) []job {
 		s.history.Store(newHistory(finality.BeginningOfTime)) // a catch-up in flight updates the old one
 		d.peers = peersToStartOver
 	}
-	if s.oldestAwaited() != nothingAwaited && schedule.allowGathering(now) {
+	if s.oldestAwaited() != nothingAwaited && schedule.gatherings.AllowN(now, 1) {
 		term := s.currentTerm()
 		d.peers = max(d.peers, len(term.Members), term.Quorum) // an open network has a quorum, but no list of members
 		d.awaitedFrom = consensus.Round(s.awaitedFrom.Swap(uint64(nothingAwaited)))

@@ -42,29 +42,21 @@ type demand struct {
 
 // schedule chooses the peers to catch up with. It isn't safe for concurrent use.
 type schedule struct {
-	connected     []peer.ID // the peers of the previous pass
-	newPeers      *rate.Limiter
-	gaps          *rate.Limiter
-	lastCatchUp   time.Time // when the last one began, for any reason
-	lastGathering time.Time
-	turn          int // the number of routine catch-ups so far
+	connected   []peer.ID // the peers of the previous pass
+	newPeers    *rate.Limiter
+	gaps        *rate.Limiter
+	gatherings  *rate.Limiter
+	lastCatchUp time.Time // when the last one began, for any reason
+	turn        int       // the number of routine catch-ups so far
 }
 
 func newSchedule(now time.Time) *schedule {
 	return &schedule{
 		newPeers:    rate.NewLimiter(rate.Every(time.Minute/newPeersPerMinute), newPeersPerMinute),
 		gaps:        rate.NewLimiter(rate.Every(time.Minute/gapsPerMinute), gapsPerMinute),
+		gatherings:  rate.NewLimiter(rate.Every(gatherInterval), 1),
 		lastCatchUp: now,
 	}
-}
-
-// allowGathering reports whether this pass may gather witnesses. If so, it assumes that the pass does.
-func (s *schedule) allowGathering(now time.Time) bool {
-	if now.Sub(s.lastGathering) < gatherInterval {
-		return false
-	}
-	s.lastGathering = now
-	return true
 }
 
 // choose returns the catch-ups of one pass. peers are the connected peers, in order of preference. A peer gets one
