@@ -166,7 +166,7 @@ func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command)
 
 // requireSubcommand is the RunE of commands that only group subcommands.
 func requireSubcommand(c *cobra.Command, _ []string) error {
-	return fmt.Errorf("%w: missing subcommand, for example '%s %s'", global.ErrUsage, c.Name(), c.Commands()[0].Use)
+	return global.Usagef("missing subcommand, for example '%s %s'", c.Name(), c.Commands()[0].Use)
 }
 
 // rejectUnknownCommand is the argument validator for commands that accept only subcommands. Any argument left

@@ -28,17 +28,17 @@ func (d *devnet) checkFaults() error {
 	valid = append(valid, used...)
 	for _, name := range slices.Sorted(maps.Keys(d.Faults)) {
 		if !slices.Contains(valid, name) {
-			return fmt.Errorf("%w: this devnet has no node or exchange named %.40q; choose from: %s",
-				global.ErrUsage, name, strings.Join(valid, ", "))
+			return global.Usagef("this devnet has no node or exchange named %.40q; choose from: %s",
+				name, strings.Join(valid, ", "))
 		}
 	}
 	switch {
 	case d.FaultsAfter < 0:
-		return fmt.Errorf("%w: --faults-after must not be negative, got %s", global.ErrUsage, d.FaultsAfter)
+		return global.Usagef("--faults-after must not be negative, got %s", d.FaultsAfter)
 	case d.Faults[nodeName(0)].Silent:
-		return fmt.Errorf("%w: node1 serves the status page; take another node offline", global.ErrUsage)
+		return global.Usagef("node1 serves the status page; take another node offline")
 	case d.Prices == "live" && d.hasFaultyExchange():
-		return fmt.Errorf("%w: a faulty exchange needs recorded prices; remove --prices live", global.ErrUsage)
+		return global.Usagef("a faulty exchange needs recorded prices; remove --prices live")
 	}
 	return nil
 }

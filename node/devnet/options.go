@@ -53,7 +53,7 @@ const (
 
 func (o *Options) check() error {
 	if o.Nodes < MinNodes || o.Nodes > MaxNodes {
-		return fmt.Errorf("%w: --nodes must be between %d and %d, got %d", global.ErrUsage, MinNodes, MaxNodes, o.Nodes)
+		return global.Usagef("--nodes must be between %d and %d, got %d", MinNodes, MaxNodes, o.Nodes)
 	}
 	err := cmp.Or(
 		checkSeconds("--interval", o.Interval),
@@ -64,7 +64,7 @@ func (o *Options) check() error {
 		return err
 	}
 	if o.Duration < 0 {
-		return fmt.Errorf("%w: --duration must not be negative, got %s", global.ErrUsage, o.Duration)
+		return global.Usagef("--duration must not be negative, got %s", o.Duration)
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (d *devnet) parseSettings() (ignored []string, err error) {
 
 func checkSeconds(flag string, d time.Duration) error {
 	if d < time.Second || d%time.Second != 0 || d > time.Hour {
-		return fmt.Errorf("%w: %s must be whole seconds between 1s and 1h, got %s", global.ErrUsage, flag, d)
+		return global.Usagef("%s must be whole seconds between 1s and 1h, got %s", flag, d)
 	}
 	return nil
 }
@@ -100,12 +100,10 @@ func (o *Options) parsePairs() (pairs []price.Pair, synthetic bool, err error) {
 		return nil, false, err
 	}
 	if len(pairs) == 0 || len(pairs) > maxPairs {
-		return nil, false, fmt.Errorf("%w: --pairs must select between 1 and %d pairs, got %.40q",
-			global.ErrUsage, maxPairs, o.Pairs)
+		return nil, false, global.Usagef("--pairs must select between 1 and %d pairs, got %.40q", maxPairs, o.Pairs)
 	}
 	if synthetic && o.Prices == "live" {
-		return nil, false, fmt.Errorf("%w: synthetic pairs have no live prices; pass pair names to --pairs",
-			global.ErrUsage)
+		return nil, false, global.Usagef("synthetic pairs have no live prices; pass pair names to --pairs")
 	}
 	return pairs, synthetic, nil
 }
@@ -128,7 +126,7 @@ func parsePairNames(list string) ([]price.Pair, error) {
 	for _, name := range input.List(list) {
 		pair, err := input.Pair(name)
 		if err != nil {
-			return nil, fmt.Errorf("%w: --pairs %.40q: %w", global.ErrUsage, name, err)
+			return nil, global.Usagef("--pairs %.40q: %w", name, err)
 		}
 		if !slices.Contains(pairs, pair) {
 			pairs = append(pairs, pair)
@@ -153,8 +151,7 @@ func (d *devnet) choosePairs() (synthetic bool, err error) {
 		d.pairs = d.settings.Feeds.AllPairs()
 	}
 	if len(d.pairs) == 0 || len(d.pairs) > maxPairs {
-		return false, fmt.Errorf("%w: %s has %d pairs; select between 1 and %d with --pairs",
-			global.ErrUsage, d.Feeds, len(d.pairs), maxPairs)
+		return false, global.Usagef("%s has %d pairs; select between 1 and %d with --pairs", d.Feeds, len(d.pairs), maxPairs)
 	}
 	if d.settings.Feeds.Thresholds() != nil {
 		fmt.Fprintln(d.Out, "A devnet signs every round, so it ignores the thresholds in the feeds file.")

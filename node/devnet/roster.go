@@ -34,8 +34,8 @@ func (d *devnet) checkRoster() error {
 	}
 	members, err := d.memberLines()
 	if err == nil && !strings.HasPrefix(members, quorumLine.ReplaceAllString(string(text), "")) {
-		return fmt.Errorf("%w: the devnet would overwrite %s, which isn't its own; choose another directory "+
-			"with --data, or move that file", global.ErrUsage, d.rosterFile())
+		return global.Usagef("the devnet would overwrite %s, which isn't its own; choose another directory "+
+			"with --data, or move that file", d.rosterFile())
 	}
 	return err
 }

@@ -88,7 +88,7 @@ func (d *devnet) readReplay() (*source.Replay, error) {
 	if d.Prices != "auto" {
 		file, err := os.Open(d.Prices)
 		if err != nil {
-			return nil, fmt.Errorf("%w: --prices must be auto, live or a CSV file: %w", global.ErrUsage, err)
+			return nil, global.Usagef("--prices must be auto, live or a CSV file: %w", err)
 		}
 		defer func() { _ = file.Close() }()
 		csv = file
@@ -96,7 +96,7 @@ func (d *devnet) readReplay() (*source.Replay, error) {
 	pairs := append([]price.Pair{d.recordedPair()}, d.markets()...)
 	replay, err := source.NewReplay(csv, pairs, d.Interval, time.Now)
 	if err != nil {
-		return nil, fmt.Errorf("%w: --prices %s: %w", global.ErrUsage, d.Prices, err)
+		return nil, global.Usagef("--prices %s: %w", d.Prices, err)
 	}
 	return replay, nil
 }

@@ -13,7 +13,6 @@ package mirror
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"sync"
 	"time"
@@ -63,7 +62,7 @@ func run(ctx context.Context, o Options, work func(*mirror) error) (err error) {
 	for _, name := range o.Sources {
 		src, err := newSource(name, o.Stdin)
 		if err != nil {
-			return fmt.Errorf("%w: --from: %w", global.ErrUsage, err)
+			return global.Usagef("--from: %w", err)
 		}
 		m.sources = append(m.sources, src)
 	}

@@ -43,8 +43,7 @@ func (m *mirror) openSources(ctx context.Context) (err error) {
 			continue
 		}
 		if isSameFile(src.databaseURL, m.Database) { // the reader would release the writer's locks
-			return fmt.Errorf("%w: --from %s is the database to copy into; pass another as --database",
-				global.ErrUsage, src.name)
+			return global.Usagef("--from %s is the database to copy into; pass another as --database", src.name)
 		}
 		if src.database, err = store.OpenReader(ctx, src.databaseURL); err != nil {
 			return fmt.Errorf("--from: %w", err)

@@ -54,7 +54,7 @@ func Command(env *cli.Env) *cobra.Command {
 			// An unset shell variable must not skip the export, or widen what is deleted.
 			for name, value := range map[string]string{"network": f.network, "export": f.export} {
 				if c.Flags().Changed(name) && input.Trim(value) == "" {
-					return fmt.Errorf("%w: --%s is empty", global.ErrUsage, name)
+					return global.Usagef("--%s is empty", name)
 				}
 			}
 			return run(c.Context(), env, &f, c.Flags())
