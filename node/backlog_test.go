@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store/stagger"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/membership"
 	"github.com/gossip-price/gossip-price/test/simulation"
 	"github.com/gossip-price/gossip-price/test/skip"
 )
@@ -106,7 +106,7 @@ func (n network) countNodesThatSawRows() (count int) {
 // roundWithOneWriter returns the start of a round in which the first node begins a run of write turns. The run
 // lasts the given number of flush windows, starting with the round's second.
 func (n network) roundWithOneWriter(windows int) time.Time {
-	first := membership.New(n.Policy(), n.Settings.Signers[0])
+	first := stagger.Schedule{Policy: n.Policy(), Self: n.Settings.Signers[0]}
 	flush := n.Settings.FlushInterval
 	hasAllTurns := func(round time.Time) bool {
 		for i := range windows {

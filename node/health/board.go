@@ -4,11 +4,13 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/gossip-price/gossip-price/node/internal/environment"
 )
 
 const (
 	// Period is the interval between evaluations of the checks.
-	Period = 3 * time.Second
+	Period = environment.Tick
 	// minGap is the minimum time between snapshots, no matter how often the board is queried.
 	minGap = 100 * time.Millisecond
 	// On an overloaded node, a report is slow and competes with signing. The gap is therefore gapFactor times

@@ -15,7 +15,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store/writer"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/environment"
 	"github.com/gossip-price/gossip-price/node/link"
 	"github.com/gossip-price/gossip-price/node/membership"
@@ -134,14 +133,14 @@ func (h *Sender) Run(ctx context.Context) {
 }
 
 // heartbeatPause returns the time until the next status heartbeat, at most interval. It aligns with the
-// health check tick to save a wakeup, but avoids the start of a long round. Heartbeats share a stream with
+// node's tick to save a wakeup, but avoids the start of a long round. Heartbeats share a stream with
 // the round's messages, so a lost heartbeat packet would delay them.
 func heartbeatPause(policy *consensus.Policy, interval time.Duration) time.Duration {
-	pause := interval - health.Period + global.UntilTick(health.Period)
+	pause := interval - environment.Tick + global.UntilTick(environment.Tick)
 	due := time.Now().Add(pause)
 	intoRound := due.Sub(policy.RoundAt(due).Start())
 	if policy.Interval >= interval && intoRound < time.Second {
-		return pause - health.Period
+		return pause - environment.Tick
 	}
 	return pause
 }

@@ -55,3 +55,6 @@ func (e *Env) RosterErr() error {
 	}
 	return e.RosterFile.Err()
 }
+
+// Tick is the period of a node's regular work. Its parts wake at the same multiples of it, which saves wakeups.
+const Tick = 3 * time.Second
