@@ -10,11 +10,12 @@
 package wire
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -323,7 +324,7 @@ type Status struct {
 	Received      []uint32               `protobuf:"varint,8,rep,packed,name=received,proto3" json:"received,omitempty"`                                                                   // observations received in those rounds, per member in address order
 	Store         string                 `protobuf:"bytes,9,opt,name=store,proto3" json:"store,omitempty"`                                                                                 // database ID
 	Stored        uint64                 `protobuf:"varint,10,opt,name=stored,proto3" json:"stored,omitempty"`                                                                             // the node has seen all its prices stored up to this round, Unix seconds
-	Protocols     []uint32               `protobuf:"varint,11,rep,packed,name=protocols,proto3" json:"protocols,omitempty"`                                                                // supported protocol versions; empty means only version 2
+	Protocols     []uint32               `protobuf:"varint,11,rep,packed,name=protocols,proto3" json:"protocols,omitempty"`                                                                // supported protocol versions
 	Roster        *RosterSummary         `protobuf:"bytes,12,opt,name=roster,proto3" json:"roster,omitempty"`                                                                              // set only if GP_SIGNERS names a file
 	BlockedBy     string                 `protobuf:"bytes,13,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`                                                       // the name of a failing health check that keeps the node from signing
 	HearsAll      bool                   `protobuf:"varint,14,opt,name=hears_all,json=hearsAll,proto3" json:"hears_all,omitempty"`                                                         // the node hears every member directly, and asks for overdue certificates
@@ -764,18 +765,21 @@ func file_consensus_wire_wire_proto_rawDescGZIP() []byte {
 	return file_consensus_wire_wire_proto_rawDescData
 }
 
-var file_consensus_wire_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
-var file_consensus_wire_wire_proto_goTypes = []any{
-	(*Observation)(nil),   // 0: gossipprice.v2.Observation
-	(*Report)(nil),        // 1: gossipprice.v2.Report
-	(*Attestation)(nil),   // 2: gossipprice.v2.Attestation
-	(*Heartbeat)(nil),     // 3: gossipprice.v2.Heartbeat
-	(*Status)(nil),        // 4: gossipprice.v2.Status
-	(*RosterSummary)(nil), // 5: gossipprice.v2.RosterSummary
-	(*Want)(nil),          // 6: gossipprice.v2.Want
-	(*Found)(nil),         // 7: gossipprice.v2.Found
-	nil,                   // 8: gossipprice.v2.Status.SettingsEntry
-}
+var (
+	file_consensus_wire_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+	file_consensus_wire_wire_proto_goTypes  = []any{
+		(*Observation)(nil),   // 0: gossipprice.v2.Observation
+		(*Report)(nil),        // 1: gossipprice.v2.Report
+		(*Attestation)(nil),   // 2: gossipprice.v2.Attestation
+		(*Heartbeat)(nil),     // 3: gossipprice.v2.Heartbeat
+		(*Status)(nil),        // 4: gossipprice.v2.Status
+		(*RosterSummary)(nil), // 5: gossipprice.v2.RosterSummary
+		(*Want)(nil),          // 6: gossipprice.v2.Want
+		(*Found)(nil),         // 7: gossipprice.v2.Found
+		nil,                   // 8: gossipprice.v2.Status.SettingsEntry
+	}
+)
+
 var file_consensus_wire_wire_proto_depIdxs = []int32{
 	0, // 0: gossipprice.v2.Report.observations:type_name -> gossipprice.v2.Observation
 	2, // 1: gossipprice.v2.Report.attestations:type_name -> gossipprice.v2.Attestation

@@ -81,8 +81,8 @@ func TestIncompatiblePeerProblemsAreCapped(t *testing.T) {
 	}
 }
 
-// Released nodes list no protocols in their heartbeats, and hostile ones may list any number.
-func TestHeartbeatProtocolsAreDefaultedAndCapped(t *testing.T) {
+// A hostile node may list any number of protocols.
+func TestHeartbeatProtocolsAreCapped(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 4, false)
 	for i, named := range map[int][]uint32{1: nil, 2: {2, 3}, 3: slices.Repeat([]uint32{7}, 1000)} {
@@ -93,7 +93,7 @@ func TestHeartbeatProtocolsAreDefaultedAndCapped(t *testing.T) {
 		n.want(data, nil)
 	}
 	network := n.Network(n.now, nil)
-	for i, want := range [][]uint32{nil, {2}, {2, 3}, slices.Repeat([]uint32{7}, 8)} {
+	for i, want := range [][]uint32{nil, nil, {2, 3}, slices.Repeat([]uint32{7}, 8)} {
 		if got := network.Members[i].Protocols; !slices.Equal(got, want) {
 			t.Errorf("member %d speaks %d, want %d", i, got, want)
 		}
