@@ -1,6 +1,8 @@
 package consortium
 
 import (
+	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -31,11 +33,11 @@ func Change(o org.ChangeOptions, now time.Time) (Changed, error) {
 			"and then accept that", o.Dir, config.FingerprintFile)
 	}
 	if !o.PlanOnly {
-		unlock, err := textfile.Lock(o.Dir)
-		if err != nil {
+		if unlock, err := textfile.Lock(o.Dir); err == nil {
+			defer unlock()
+		} else if !errors.Is(err, fs.ErrNotExist) { // Read explains a missing directory
 			return Changed{}, err
 		}
-		defer unlock()
 	}
 	before, err := Read(o.Dir)
 	if err != nil {
