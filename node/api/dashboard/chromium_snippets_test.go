@@ -25,12 +25,9 @@ func testSnippets(t *testing.T, b *browser, d *devnet) {
 	home, checkout := t.TempDir(), t.TempDir()
 	root, err := filepath.Abs("../../..")
 	check(t, err)
-	runScript(t, d, root, "tar -c --exclude node_modules --exclude dist deploy/typescript | tar -xC "+shell.Quote(checkout))
-	// The examples must use this version of the module, and leave the real home directory alone.
-	const module = "github.com/gossip-price/gossip-price"
-	useCheckout := fmt.Sprintf("go mod edit -replace %s=%s && cp %[2]s/go.sum . && GOPROXY=off go get",
-		module, shell.Quote(root))
-	localize := strings.NewReplacer("~/", shell.Quote(home)+"/", "go get", useCheckout)
+	const needed = "deploy/typescript go.mod go.sum consensus global node"
+	runScript(t, d, root, "tar -c --exclude node_modules --exclude dist "+needed+" | tar -xC "+shell.Quote(checkout))
+	localize := strings.NewReplacer("~/", shell.Quote(home)+"/") // to leave the real home directory alone
 
 	var output strings.Builder
 	for _, s := range evaluate[[]snippet](t, b, snippets) {
