@@ -392,6 +392,43 @@ func TestChangeKeepsEditsToComposeFile(t *testing.T) {
 	}
 }
 
+func TestChangeUsesAVolumeThatExists(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 4).Dir
+	write(t, dir, "docker-compose.yaml", read(t, dir)["docker-compose.yaml"]+"  node5:\n")
+	change(t, dir, request("node5", "", 0))
+	if got, want := read(t, dir)["docker-compose.yaml"], read(t, newOrg(t, 5).Dir)["docker-compose.yaml"]; got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
+
+// A container that mounts the file itself keeps the old roster when that is replaced.
+func TestChangeWarnsIfNodesMayMissIt(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 5).Dir
+	change(t, dir, request("node6", "", 0))
+	replace(t, dir, "docker-compose.yaml", "./.roster:/roster:ro", "./roster.txt:/roster/roster.txt:ro")
+	replace(t, dir, "local.sh", "GP_ROSTERFILE", "OTHER")
+	warnings := fmt.Sprint(change(t, dir, request("", "node1", 0)).Warnings)
+	wantText(t, warnings, `"./.roster:/roster:ro"`)
+	wantText(t, warnings, "GP_ROSTERFILE=$PWD/roster.txt")
+}
+
+func TestLinkedCopyOfRosterOpensNoOtherDirectory(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 4).Dir
+	mounted := filepath.Join(dir, ".roster", "roster.txt")
+	if err := errors.Join(os.Remove(mounted), os.Symlink("../roster.txt", mounted)); err != nil {
+		t.Fatal(err)
+	}
+	change(t, dir, request("node5", "", 0))
+	for path, want := range map[string]fs.FileMode{dir: fs.ModeDir | 0o700, mounted: 0o644} {
+		if info, err := os.Lstat(path); err != nil || info.Mode() != want {
+			t.Errorf("%s: got %v, %v; want the mode %s", path, info, err, want)
+		}
+	}
+}
+
 // The change would remove the signer list from network.env, so such nodes would miss it, and then fail to start.
 func TestChangeRejectsFilesThatIgnoreTheRoster(t *testing.T) {
 	t.Parallel()

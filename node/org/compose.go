@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/gossip-price/gossip-price/node/org/internal/envfile"
 )
 
 const (
@@ -23,53 +21,60 @@ const (
 	spareConnections   = 20  // for superusers, migrate, backups and readers
 )
 
-// composeServices is what a change needs to know about the services in a Compose file. Each value is a string or a list.
-type composeServices map[string]struct {
-	Command any `yaml:"command"`
-	EnvFile any `yaml:"env_file"`
+// composeSpec is what a change needs to know about a Compose file.
+type composeSpec struct {
+	Services map[string]struct { // each field is a string or a list
+		Command any `yaml:"command"`
+		EnvFile any `yaml:"env_file"`
+	}
+	Volumes map[string]any
 }
 
-func parseServices(text string) (composeServices, error) {
-	var file struct{ Services composeServices }
-	err := yaml.Unmarshal([]byte(text), &file)
-	return file.Services, err
+func parseCompose(text string) (spec composeSpec, isValid bool) {
+	err := yaml.Unmarshal([]byte(text), &spec)
+	return spec, err == nil
 }
 
 // loads reports whether a service loads an env file.
-func (s composeServices) loads(service, file string) bool {
-	return strings.Contains(fmt.Sprint(s[service].EnvFile), file)
+func (s composeSpec) loads(service, file string) bool {
+	return strings.Contains(fmt.Sprint(s.Services[service].EnvFile), file)
 }
 
-// addServices returns a Compose file with a service and a volume for each member whose key is in the directory. If the
-// result wouldn't have those services, it leaves the file as it is, and warns.
+func (s composeSpec) hasVolume(name string) bool {
+	_, found := s.Volumes[name]
+	return found
+}
+
+// addServices returns a Compose file with a service and a volume for each member whose key is in the directory. If that
+// fails, it leaves the file as it is, and warns.
 func addServices(original string, joining []Member) (text string, warnings []string) {
-	if original == "" {
-		return "", nil
-	}
 	text = original
 	for _, m := range joining {
-		if m.File == "" {
+		if m.File == "" || original == "" {
 			continue
 		}
-		if services, _ := parseServices(text); !services.loads(m.Name, m.File) { // a canceled change leaves its service
+		before, _ := parseCompose(text) // a canceled change leaves its service and its volume
+		if !before.loads(m.Name, m.File) {
 			text = appendToSection(text, "services", fmt.Sprintf(serviceFormat, m.Name))
+		}
+		if !before.hasVolume(m.Name) {
 			text = appendToSection(text, "volumes", "  "+m.Name+":\n")
 		}
-		if services, err := parseServices(text); err != nil || !services.loads(m.Name, m.File) {
-			return original, []string{fmt.Sprintf("%s has been customized and was not updated. "+
-				"To run a new node from this directory, give it a service and a volume like those of the others", composeFile)}
+		if after, isValid := parseCompose(text); !isValid || !after.loads(m.Name, m.File) || !after.hasVolume(m.Name) {
+			return original, []string{composeFile + " has been customized and was not updated. " +
+				"To run a new node from this directory, give it a service and a volume like those of the others"}
 		}
 	}
-	services, _ := parseServices(text)
-	return text, services.connectionWarnings()
+	spec, _ := parseCompose(text)
+	return text, spec.connectionWarnings()
 }
 
-// appendToSection inserts lines at the end of a top-level mapping, or returns "" if there is no such mapping. The parser
+// appendToSection inserts lines at the end of a top-level mapping, if there is one. The parser
 // only finds the place, because encoding the file again would lose the user's layout.
 func appendToSection(text, section, addition string) string {
 	var file yaml.Node
 	if yaml.Unmarshal([]byte(text), &file) != nil || len(file.Content) == 0 {
-		return ""
+		return text
 	}
 	lines := slices.Collect(strings.Lines(strings.TrimSuffix(text, "\n") + "\n"))
 	end := len(lines)
@@ -85,15 +90,15 @@ func appendToSection(text, section, addition string) string {
 		}
 		return strings.Join(slices.Insert(lines, end, addition), "")
 	}
-	return ""
+	return text
 }
 
-func isBlankOrComment(line string) bool { return len(envfile.WithoutComments([]string{line})) == 0 }
+func isBlankOrComment(line string) bool { return strings.TrimSpace(line) == "" || line[0] == '#' }
 
 // connectionWarnings warns if there are more nodes than the database allows for.
-func (s composeServices) connectionWarnings() []string {
+func (s composeSpec) connectionWarnings() []string {
 	allowed, nodes := defaultConnections, 0
-	for name, service := range s {
+	for name, service := range s.Services {
 		if _, limit, found := strings.Cut(fmt.Sprint(service.Command), "max_connections="); found {
 			_, _ = fmt.Sscanf(limit, "%d", &allowed) // a variable leaves the default
 		}

@@ -65,6 +65,19 @@ func (d *orgDir) checkFollowsRoster() error {
 	return nil
 }
 
+// rosterWarnings warns about customized files whose nodes may not notice a new roster.
+func (d *orgDir) rosterWarnings() (warnings []string) {
+	if text := d.files[composeFile]; text != "" && !strings.Contains(text, "./.roster") {
+		warnings = append(warnings, composeFile+" has been customized, so its nodes may miss this change. Every node, "+
+			`including the bootstrap node, needs the volume "./.roster:/roster:ro" and GP_ROSTERFILE: /roster/roster.txt`)
+	}
+	if text := d.files[localScript]; text != "" && !strings.Contains(text, "GP_ROSTERFILE") {
+		warnings = append(warnings, localScript+" has been customized, so its nodes may miss this change. "+
+			"It must export GP_ROSTERFILE=$PWD/roster.txt")
+	}
+	return warnings
+}
+
 // readDir reads roster.txt and network.env, which are required, and the optional files in others.
 func readDir(dir string, now time.Time, others ...string) (*orgDir, error) {
 	files, err := readFiles(dir, others)

@@ -14,12 +14,15 @@ import (
 // lockFile exists in a directory while it is being changed.
 const lockFile = ".change.lock"
 
+// ErrLocked means that a directory has the lock file.
+var ErrLocked = errors.New("another change is in progress")
+
 // Lock prevents concurrent changes to a directory. If two started from the same roster, one would be lost. The error
-// wraps fs.ErrExist if the directory is locked, and fs.ErrNotExist if it is missing.
+// wraps ErrLocked if the directory is locked, and fs.ErrNotExist if it is missing.
 func Lock(dir string) (unlock func(), err error) {
 	path := filepath.Join(dir, lockFile)
 	if err := Secret(lockFile, "").create(path); errors.Is(err, fs.ErrExist) {
-		return nil, fmt.Errorf("%w: another change is in progress; if not, delete %s", fs.ErrExist, path)
+		return nil, fmt.Errorf("%w; if not, delete %s", ErrLocked, path)
 	} else if err != nil {
 		return nil, fmt.Errorf("lock the network's directory %s: %w", dir, err)
 	}
@@ -55,7 +58,8 @@ func (f File) write(path string) (undo func() error, err error) {
 	if !f.replaces {
 		return remove, f.create(path)
 	}
-	if target, err := filepath.EvalSymlinks(path); err == nil {
+	// A container couldn't follow a link, and the directory of its target must not be opened to every user.
+	if target, err := filepath.EvalSymlinks(path); err == nil && !f.isMounted {
 		path = target
 	}
 	former, err := os.ReadFile(path)
