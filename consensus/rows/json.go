@@ -62,26 +62,26 @@ func (r *jsonReader) startLine() {
 	r.number, r.offset = r.lines.Number, 0
 }
 
-// readValue queues the value at the current offset. Invalid JSON within one line spoils only the rest of that line. If
-// it spans lines, nobody can tell where the next row starts, so it ends the input.
+// readValue queues the value at the current offset. If it is invalid, the fault covers the rest of its line, and any
+// further lines before the one in which the decoder gave up.
 func (r *jsonReader) readValue(out *parser) error {
 	first := r.number
 	r.size = 0
 	r.decoder.Reset(r, lenient) // a decoder can't continue after invalid JSON
 	text, err := r.decoder.ReadValue()
-	syntax, isInvalid := errors.AsType[*jsontext.SyntacticError](err)
-	switch {
-	case err == nil:
-		r.offset -= len(r.decoder.UnreadBuffer())
+	if err == nil {
+		r.offset -= len(r.decoder.UnreadBuffer()) // from this line, because the decoder reads only when it has run out
 		return out.addObject(first, bytes.Clone(text))
-	case !isInvalid:
-		return errors.Unwrap(err) // the error from Read
-	case r.number > first:
-		return fmt.Errorf("line %d: %w in the JSON that continues to line %d, so the rest of the input was not read",
-			first, syntax.Err, r.number)
 	}
-	r.offset = len(r.line)
+	syntax, isInvalid := errors.AsType[*jsontext.SyntacticError](err)
+	if !isInvalid {
+		return errors.Unwrap(err) // the error from Read
+	}
 	skipped := parsedObject{line: first, fault: fmt.Errorf("%w in JSON; skipped to the next line", syntax.Err)}
+	r.offset = len(r.line)
+	if r.number > first { // a truncated row runs into the next one
+		skipped.fault, r.offset = fmt.Errorf("%w in JSON; skipped to line %d", syntax.Err, r.number), 0
+	}
 	return out.objects.add(0, func() parsedObject { return skipped })
 }
 

@@ -196,25 +196,25 @@ func TestReadInfersTheDecimalMark(t *testing.T) {
 	})
 }
 
-// A cut between two tokens lets the value run on into the next line.
-func TestTruncatedLineIsReportedAndNoRowIsSkippedSilently(t *testing.T) {
+func TestTruncatedLineDoesNotAffectOtherRows(t *testing.T) {
 	t.Parallel()
 	row := oneRow(t)
 	for end := 1; end < len(row); end++ {
 		valid, faults := verify(row + "\n" + row[:end] + "\n" + row)
-		want := 2
-		if isInString := strings.Count(row[:end], `"`)%2 == 1; !isInString && strings.Contains(faults, "rest of the input was not read") {
-			want = 1
-		}
-		if len(valid) != want || !strings.HasPrefix(faults, "line 2: ") || strings.Count(strings.TrimSpace(faults), "\n") != 0 {
-			t.Fatalf("cut at byte %d: got %d valid rows, want %d and one error on line 2:\n%s", end, len(valid), want, faults)
-		}
-		for _, text := range []string{row + "\n" + row[:end], row[:end] + row + "\n" + row} { // as a killed writer leaves it
-			if valid, faults := verify(text); len(valid) == 0 && !strings.Contains(faults, "was not read") || faults == "" {
-				t.Fatalf("cut at byte %d: got %d valid rows and the errors %q, want the intact row and an error", end, len(valid), faults)
-			}
+		if len(valid) != 2 || !strings.HasPrefix(faults, "line 2: ") || strings.Count(faults, "\n") != 1 {
+			t.Fatalf("cut at byte %d: got %d valid rows, want 2 and one error on line 2:\n%s", end, len(valid), faults)
 		}
 	}
+}
+
+// A row that ends where a value may follow takes the next row for that value.
+func TestFaultNamesEveryLineThatItCovers(t *testing.T) {
+	t.Parallel()
+	row := oneRow(t)
+	runCases(t, map[string]testCase{
+		"no closing brace": {`{"id":1` + "\n" + row + "\n" + row, 2, "skipped to line 2"},
+		"no value":         {`{"id":` + "\n" + row + "\n" + row, 1, "skipped to line 3"},
+	})
 }
 
 func TestIndentationDoesNotMatter(t *testing.T) {
