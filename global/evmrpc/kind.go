@@ -48,7 +48,7 @@ var (
 	// tooLargeText is narrow, because a false match stops the retries of a call that might still succeed.
 	// It requires the server to say what is too large, because a full queue or pool is only a passing overload.
 	tooLargeText = anyCase(`out ?of ?gas|gas (limit|cap|required)|oversized|` +
-		`\b(request|response|result|batch|body|payload|entity|content length)( is)? (size|too large|too big)`)
+		`\b(request|response|result|batch|body|payload|message|data|calldata|entity|content length)( is| was)? (size|too large|too big)`)
 	missingBlockText = anyCase(`(header|block)( \S+)? not found|(block|\d) could not be found|unknown block|` +
 		`beyond head|block ?(is )?out ?of ?range|have the requested block|unfinalized data`)
 	rateLimitText = anyCase(`rate.?limit|too many requests|request limit|too frequent`)

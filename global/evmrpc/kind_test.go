@@ -48,6 +48,7 @@ func TestJSONRPCErrorMeansTheSameUnderAnyStatus(t *testing.T) {
 		{evmrpc.TooLarge, -32005, "Transaction gas limit exceeds block gas limit", `null`},
 		{evmrpc.TooLarge, -32003, "response too large", `null`},
 		{evmrpc.TooLarge, -32008, "Response is too big", `null`},
+		{evmrpc.TooLarge, -32010, "The batch request was too large", `null`},
 		{evmrpc.TooLarge, -32602, "Response size exceeded", `null`},
 		{evmrpc.TooLarge, -32005, "Number of requests exceeds max batch size", `null`},
 
