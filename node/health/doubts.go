@@ -3,7 +3,6 @@ package health
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -22,25 +21,40 @@ import (
 // matter depends on the prices: see doubtAboutPrice.
 var signingSettings = []string{"GP_SIGNERS", "GP_MINIMUMSIGNERCOUNT", "GP_PAIRS", "GP_FETCHPRICEINTERVAL", "GP_CLOCKSKEW"}
 
-// addDoubts sets n.Doubts, n.Mismatched, n.narrowest, and the cost of a roster change within the horizon.
-func (n *Network) addDoubts(f *finder, suspects [][]*agreement.Verdict) {
-	n.Doubts, n.narrowest = map[signing.Address]string{}, math.MaxUint64
+// Outlook is what the status heartbeats say about the coming rounds. The zero Outlook has no reason for doubt.
+type Outlook struct {
+	// Doubts says why a member may not take part in each coming round, as in "is running twice". A member has no entry
+	// if there is evidence that it will.
+	Doubts map[signing.Address]string
+	// Mismatched is the number of members that are in doubt because of their roster or settings.
+	Mismatched int
+
+	narrowest  uint64 // the lowest agreement limit of a member that is beyond doubt, in ppm; 0 if none is known
+	changeCost int    // how many spare members an imminent roster change takes away
+}
+
+func (f *finder) findOutlook(suspects [][]*agreement.Verdict) Outlook {
+	n, o := &f.Network, Outlook{Doubts: map[signing.Address]string{}}
 	for i := range n.Members {
 		m := &n.Members[i]
 		if doubt := cmp.Or(f.doubtAbout(m), f.doubtAboutPeers(m), doubtAboutRecord(m, suspects)); doubt != "" {
-			n.Doubts[m.Address] = doubt
+			o.Doubts[m.Address] = doubt
 		} else if m.AgreementLimit > 0 {
-			n.narrowest = min(n.narrowest, m.AgreementLimit)
+			o.narrowest = o.narrow(m.AgreementLimit)
 		}
 		if m.Alive && doubtAboutSetup(m) != "" {
-			n.Mismatched++
+			o.Mismatched++
 		}
 	}
 	if next := n.Roster.Next; next != nil && !next.Round.After(n.Time.Add(membership.Horizon)) {
 		lost := f.countDependable(n.Members, next.Leaving) - f.countDependable(n.Joining, next.Joining)
-		n.changeCost = max(0, next.Quorum-n.Roster.Quorum+lost)
+		o.changeCost = max(0, next.Quorum-n.Roster.Quorum+lost)
 	}
+	return o
 }
+
+// narrow lowers an agreement limit to one that every member accepts. Their limits differ while one is being changed.
+func (o *Outlook) narrow(limit uint64) uint64 { return min(limit, cmp.Or(o.narrowest, limit)) }
 
 // countDependable counts the members in list that have one of the addresses, and are beyond doubt.
 func (f *finder) countDependable(list []members.Member, addresses []signing.Address) (count int) {
@@ -131,8 +145,8 @@ func possibleMedians(v *agreement.Verdict, spare int) []price.Price {
 
 // doubtAboutPrice doubts a member if a failure could move the median away from it. For example, 99.1, 100, 100.9 and
 // 100.9 are all within 1% of their median. Without the 100, the median is 100.9, and the 99.1 no longer agrees.
-func (n *Network) doubtAboutPrice(m *members.Member, v *agreement.Verdict, medians []price.Price) string {
-	observed, limit := v.Of(m.Address).Price, min(v.Limit, n.narrowest)
+func (o *Outlook) doubtAboutPrice(m *members.Member, v *agreement.Verdict, medians []price.Price) string {
+	observed, limit := v.Of(m.Address).Price, o.narrow(v.Limit)
 	if len(medians) == 0 || observed.IsZero() ||
 		medians[0].Within(observed, limit) && medians[len(medians)-1].Within(observed, limit) {
 		return ""

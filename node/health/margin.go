@@ -19,13 +19,17 @@ import (
 // outlier. A doubt is a reason why the member may miss a coming one (doubts.go). Doubts can't show that prices have
 // stopped, so they lower the margin only to zero. The network's margin is that of its weakest pair.
 
-// headcount is one pair's safety margin, with the members that it rests on.
+// headcount is one pair's safety margin, with the members that it rests on. The lists of numbers are indexes into
+// Network.Members.
 type headcount struct {
-	verdict          *agreement.Verdict
-	failures         int   // the margin
-	working          int   // the members without a fault
-	counted          []int // those without a doubt either, as indexes into Network.Members
-	faulty, doubtful []exclusion
+	verdict  *agreement.Verdict
+	failures int // the margin
+
+	working []int // the members without a fault
+	faulty  []exclusion
+
+	counted  []int // the working members without a doubt
+	doubtful []exclusion
 }
 
 // exclusion is the reason why a member doesn't count.
@@ -35,48 +39,73 @@ type exclusion struct {
 }
 
 // countHeads returns a headcount for each verdict, except those of halted pairs, unless all pairs are halted.
-func (n *Network) countHeads(verdicts []*agreement.Verdict) (counts []headcount) {
+func (n *Network) countHeads(verdicts []*agreement.Verdict, o *Outlook) (counts []headcount) {
 	anyActive := slices.ContainsFunc(verdicts, func(v *agreement.Verdict) bool { return !v.Halted })
 	for _, v := range verdicts {
 		if !v.Halted || !anyActive {
-			counts = append(counts, n.countPair(v))
+			counts = append(counts, n.countPair(v, o))
 		}
 	}
 	return counts
 }
 
-func (n *Network) countPair(v *agreement.Verdict) headcount {
+func (n *Network) countPair(v *agreement.Verdict, o *Outlook) headcount {
 	c := headcount{verdict: v}
-	// In a small roster, a member that wasn't asked has joined since, and will observe from now on.
-	mayBeUnasked := (v.Open || len(n.Members) > consensus.MaxSigners) && n.IsConclusive(v) && !v.Halted
+	c.working, c.faulty = n.sortByFault(v)
+	spare := c.support(c.working) - n.Roster.Quorum
+
+	// More failures can move the median further, so each number of failures has its own doubts about prices.
+	survives := func(failures int) bool {
+		counted, _ := n.sortByDoubt(&c, o, failures)
+		return c.support(counted)-failures >= n.Roster.Quorum+o.changeCost
+	}
+	for c.failures = spare; c.failures > 0 && !survives(c.failures); {
+		c.failures--
+	}
+	c.counted, c.doubtful = n.sortByDoubt(&c, o, min(c.failures+1, spare)) // these explain why it isn't higher
+	return c
+}
+
+// support returns how many signatures some members can give one price. An attempt has a limited number of observers, and
+// in a tie, only the largest group can sign together.
+func (c *headcount) support(indexes []int) int {
+	if c.verdict.IsTie() {
+		return min(len(indexes), c.verdict.Agreeing)
+	}
+	return min(len(indexes), consensus.MaxSigners)
+}
+
+// sortByFault sorts the members into working and faulty ones.
+func (n *Network) sortByFault(v *agreement.Verdict) (working []int, faulty []exclusion) {
+	// A large or open network asks only some members. In a small roster, one that wasn't asked has joined since, and will
+	// observe from now on.
+	asksOnlySome := (v.Open || len(n.Members) > consensus.MaxSigners) && n.IsConclusive(v) && !v.Halted
 	for i := range n.Members {
 		m := &n.Members[i]
-		if mayBeUnasked && v.Of(m.Address).Stance == agreement.NotAsked {
+		if asksOnlySome && v.Of(m.Address).Stance == agreement.NotAsked {
 			continue
 		}
 		if fault := faultOf(m, v); fault != "" {
-			c.faulty = append(c.faulty, exclusion{m, fault})
+			faulty = append(faulty, exclusion{m, fault})
 		} else {
-			c.counted = append(c.counted, i)
+			working = append(working, i)
 		}
 	}
-	c.working = min(len(c.counted), consensus.MaxSigners)
-	if v.IsTie() {
-		c.working = min(c.working, v.Agreeing)
-	}
-	spare := c.working - n.Roster.Quorum
+	return working, faulty
+}
 
-	medians := possibleMedians(v, spare)
-	c.counted = slices.DeleteFunc(c.counted, func(i int) bool {
+// sortByDoubt sorts the working members into those that count and doubtful ones, assuming that some of them fail.
+func (n *Network) sortByDoubt(c *headcount, o *Outlook, failures int) (counted []int, doubtful []exclusion) {
+	medians := possibleMedians(c.verdict, failures)
+	for _, i := range c.working {
 		m := &n.Members[i]
-		doubt := cmp.Or(n.Doubts[m.Address], n.doubtAboutPrice(m, v, medians))
-		if doubt != "" {
-			c.doubtful = append(c.doubtful, exclusion{m, doubt})
+		if doubt := cmp.Or(o.Doubts[m.Address], o.doubtAboutPrice(m, c.verdict, medians)); doubt != "" {
+			doubtful = append(doubtful, exclusion{m, doubt})
+		} else {
+			counted = append(counted, i)
 		}
-		return doubt != ""
-	})
-	c.failures = min(spare, max(0, min(c.working, len(c.counted))-n.Roster.Quorum-n.changeCost))
-	return c
+	}
+	return counted, doubtful
 }
 
 // faultOf returns why a member isn't helping a pair to its quorum, or "".
@@ -99,9 +128,7 @@ func missesSignatures(v *agreement.Verdict) bool {
 }
 
 // asked returns how many members were asked for a price.
-func (c *headcount) asked() int {
-	return min(len(c.counted)+len(c.doubtful)+len(c.faulty), consensus.MaxSigners)
-}
+func (c *headcount) asked() int { return min(len(c.working)+len(c.faulty), consensus.MaxSigners) }
 
 // weakest returns the first headcount with the lowest margin. counts must not be empty.
 func weakest(counts []headcount) headcount {
@@ -115,7 +142,7 @@ func (n *Network) addMargin() {
 		return
 	}
 	c := weakest(n.counts)
-	excluded := c.asked() - min(c.working, len(c.counted))
+	excluded := c.asked() - c.support(c.counted)
 	n.Margin = &Margin{Failures: c.failures, Text: n.describeMargin(&c), Pair: c.verdict.Pair, Excluded: excluded}
 	alike := slices.DeleteFunc(slices.Clone(n.counts), func(other headcount) bool { return other.failures != c.failures })
 	if len(alike) > 1 && excluded > 0 {
@@ -132,7 +159,7 @@ func (n *Network) ForPair(pair price.Pair) Network {
 			only.Verdicts = append(only.Verdicts, []agreement.Verdict{*v})
 		}
 	}
-	only.counts = only.countHeads(only.Current())
+	only.counts = only.countHeads(only.Current(), &n.Outlook)
 	only.addMargin()
 	return only.WithParticipation()
 }
@@ -148,8 +175,6 @@ type Tally struct {
 // TallyOf returns the margin that one round had. Unlike Network.Margin, it counts the members that may not take part in the
 // coming rounds, so it doesn't depend on their first status heartbeats. verdicts must not be empty.
 func (n *Network) TallyOf(verdicts []*agreement.Verdict) Tally {
-	withoutDoubts := *n
-	withoutDoubts.Doubts = nil
-	c := weakest(withoutDoubts.countHeads(verdicts))
-	return Tally{Verdict: c.verdict, Asked: c.asked(), Agreeing: c.working, Failures: c.failures}
+	c := weakest(n.countHeads(verdicts, new(Outlook)))
+	return Tally{Verdict: c.verdict, Asked: c.asked(), Agreeing: c.support(c.working), Failures: c.failures}
 }

@@ -143,6 +143,24 @@ func TestMarginCountsOnlineMembersThatAgree(t *testing.T) {
 	}
 }
 
+// Any one failure leaves the median at 100, but two can move it out of reach of the lowest prices.
+func TestSpreadPricesCostOnlyTheFailuresThatMoveTheMedian(t *testing.T) {
+	t.Parallel()
+	n := network("", healthy)
+	policy := consensus.Policy{Interval: time.Minute, Quorum: 5, MaxDeviation: 10_000}
+	for _, name := range []byte("efg") {
+		n.Members = append(n.Members, members.Member{Address: signing.Address{name}, Alive: true, LastHeard: n.Time})
+	}
+	for _, m := range n.Members {
+		policy.Roster = append(policy.Roster, m.Address)
+	}
+	n.Roster.Quorum = policy.Quorum
+	n.Verdicts[0][0] = judge(&policy, 60, "P1-USD", strings.Fields("99.1 99.1 100 100 100.9 100.9 100.9 signed"))
+	if got := judged(n).Margin; got.Failures != 1 {
+		t.Errorf("got %+v, want 1 failure", got)
+	}
+}
+
 // Prices are still being signed, so doubts must not make the margin say that they have stopped.
 func TestDoubtsLowerTheMarginOnlyToZero(t *testing.T) {
 	t.Parallel()
@@ -160,6 +178,7 @@ func TestMarginOfOneRoundCountsDoubtfulMembers(t *testing.T) {
 	t.Parallel()
 	n := network("", halted+","+healthy)
 	n.Members[3].LastHeard = consensus.Time{}
+	n.Roster.Next = &membership.Change{Round: n.Time, Quorum: 4}
 	want := health.Tally{Verdict: &n.Verdicts[0][1], Asked: 4, Agreeing: 4, Failures: 1}
 	if got := judged(n).TallyOf(judged(n).Current()); got != want {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -13,7 +13,7 @@ import (
 
 // describeMargin says what a pair's margin is, what it rests on, and which members don't count.
 func (n *Network) describeMargin(c *headcount) string {
-	v, quorum := c.verdict, n.Roster.Quorum
+	v, working, quorum := c.verdict, c.support(c.working), n.Roster.Quorum
 	verb, basis := n.describeEvidence(v)
 	var details []string
 	if v.IsTie() {
@@ -21,18 +21,18 @@ func (n *Network) describeMargin(c *headcount) string {
 	}
 	if c.failures < 0 {
 		details = append(details, n.describeExclusions(c.faulty), basis)
-		return withDetails(fmt.Sprintf("only %d of the required %d members %s", c.working, quorum, verb), details)
+		return withDetails(fmt.Sprintf("only %d of the required %d members %s", working, quorum, verb), details)
 	}
 
 	details = append(details,
-		fmt.Sprintf("%d %s, %d required, %s", c.working, verb, quorum, basis), n.describeExclusions(c.faulty))
+		fmt.Sprintf("%d %s, %d required, %s", working, verb, quorum, basis), n.describeExclusions(c.faulty))
 	if len(c.doubtful) > 0 {
 		details = append(details,
 			fmt.Sprintf("but %d may miss the next round: %s", len(c.doubtful), n.describeExclusions(c.doubtful)))
 	}
-	if n.changeCost > 0 {
+	if n.Outlook.changeCost > 0 {
 		details = append(details, fmt.Sprintf("the roster change at %s takes away %s",
-			input.FormatClock(n.Roster.Next.Round.Time), global.Plural(n.changeCost, "spare member")))
+			input.FormatClock(n.Roster.Next.Round.Time), global.Plural(n.Outlook.changeCost, "spare member")))
 	}
 	text := "the network can tolerate " + global.Plural(c.failures, "more failure")
 	if hubs := n.hubNames(); c.failures > 0 && len(hubs) > 0 {

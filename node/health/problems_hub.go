@@ -51,8 +51,7 @@ func hubsOf(n *Network) (hubs memberSet) {
 		}
 		checked[dependable] = true
 		for i := range n.Members {
-			hasSpare := links.largestGroup(dependable, dependable|setOf(i)) > n.Roster.Quorum
-			if hasSpare && links.largestGroup(dependable, dependable&^setOf(i)) < n.Roster.Quorum {
+			if links.isHub(i, dependable, n.Roster.Quorum) {
 				hubs |= setOf(i)
 			}
 		}
@@ -76,6 +75,12 @@ func linksOf(n *Network) links {
 		}
 	}
 	return peers
+}
+
+// isHub reports whether the signers could spare one member, but have no connected quorum without this one.
+func (l links) isHub(member int, signers memberSet, quorum int) bool {
+	with, without := l.largestGroup(signers, signers|setOf(member)), l.largestGroup(signers, signers&^setOf(member))
+	return with > quorum && without < quorum
 }
 
 // largestGroup returns the most signers that can reach each other, if only the given members are running.

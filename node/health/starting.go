@@ -50,5 +50,5 @@ func (r *Report) isArriving(m *members.Member, v *agreement.Verdict) bool {
 		return true
 	}
 	isFetching := m.BlockedBy == PriceCheck
-	return r.isRecent(m.Started.Time) && (isFetching || r.Network.Doubts[m.Address] == "")
+	return r.isRecent(m.Started.Time) && (isFetching || r.Network.Outlook.Doubts[m.Address] == "")
 }

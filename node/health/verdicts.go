@@ -8,7 +8,11 @@ import (
 	"github.com/gossip-price/gossip-price/node/status/members"
 )
 
-// This file chooses, from the verdicts of the recent rounds, those that describe each pair now.
+// This file chooses, from the verdicts of the recent rounds, those that describe each pair now. A verdict is
+//
+//   - settled if the pair needs nothing more, because it was signed, quiet or halted;
+//   - final if no further message can change it;
+//   - conclusive if it is final, or is settled and waits only for members that are offline.
 
 // Current returns, for each pair, the verdict that its safety margin is based on.
 func (n *Network) Current() (current []*agreement.Verdict) {
@@ -40,7 +44,7 @@ func currentVerdict(n *Network, pair int) *agreement.Verdict {
 	return cmp.Or(newestSettled, &n.Verdicts[len(n.Verdicts)-1][pair])
 }
 
-// IsConclusive reports whether a verdict is final, or is settled and waits only for members that are offline.
+// IsConclusive reports whether a verdict says all that will be known about the members that are online.
 func (n *Network) IsConclusive(v *agreement.Verdict) bool {
 	return v.Final || v.Settled() && !slices.ContainsFunc(n.Members, func(m members.Member) bool {
 		return !m.IsOffline() && v.Of(m.Address).Stance == agreement.Pending

@@ -212,7 +212,7 @@ func (m *Metrics) readMembers(s scrape, network health.Network) {
 
 	s.gauge("safety_margin", float64(network.Margin.Failures),
 		"How many more members can fail before prices stop being signed. Negative if they have stopped.")
-	s.gauge("members_mismatched", float64(network.Mismatched),
+	s.gauge("members_mismatched", float64(network.Outlook.Mismatched),
 		"Members that the safety margin leaves out, because their roster or settings differ from this node's.")
 
 	problems := map[health.Kind]float64{}

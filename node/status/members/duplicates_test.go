@@ -95,13 +95,13 @@ func TestMemberIsDoubtedIfItsOnlyPeerRunsTwice(t *testing.T) {
 			}
 			n.beat(status)
 			_ = n.Receive(n.now, n.heartbeat(0, 0, nil)) // from the second copy
-			if doubt := n.Network(n.now, nil).Doubts[n.address(3)]; (doubt != "") != test.doubted {
+			if doubt := n.Network(n.now, nil).Outlook.Doubts[n.address(3)]; (doubt != "") != test.doubted {
 				t.Errorf("got the doubt %q, want doubted = %t", doubt, test.doubted)
 			}
 
 			n.now = n.now.Add(61 * time.Second)
 			n.beat(status)
-			if doubt := n.Network(n.now, nil).Doubts[n.address(3)]; doubt != "" {
+			if doubt := n.Network(n.now, nil).Outlook.Doubts[n.address(3)]; doubt != "" {
 				t.Errorf("got the doubt %q after the second copy stopped, want none", doubt)
 			}
 		})
