@@ -32,50 +32,61 @@ func (m *migration) missingIndexes(ctx context.Context) (missing []*schema.Index
 	return missing
 }
 
-// addIndex builds an index: a small one in a transaction, and a large one concurrently. If that is impossible, it only
-// warns, because it would block inserts.
+// addIndex builds an index, unless that would block inserts into a large table.
 func (m *migration) addIndex(ctx context.Context, i *schema.Index) (added bool, err error) {
-	var builds []string // to run outside a transaction
-	var adopt string    // to run afterward, on a partitioned table
-	err = m.step(ctx, func(ctx context.Context) {
-		work, create := m.remainingWork(ctx, i), m.createIndexSQL(ctx, i, m.file.Prices)
-		switch {
-		case work.isDone:
-			added = true
-		case !work.isLarge:
-			m.run(ctx, append(prefixAll("DROP INDEX ", work.invalid), create)...)
-			added = true
-		case m.dry && m.partitions:
-			m.ran = append(m.ran, fmt.Sprintf("-- index %q can be planned once the partitions exist", i.Name))
-		case m.isHypertable(ctx):
-			m.skipIndex(i, "TimescaleDB can't build it without blocking inserts",
-				"run this SQL, which blocks inserts into one chunk at a time",
-				append(prefixAll("DROP INDEX ", work.invalid), m.perChunkSQL(ctx, i)))
-		default:
-			if obstacle := m.keepSession(ctx); obstacle != "" {
-				m.skipIndex(i, "migrate can't build it without blocking inserts "+obstacle,
-					"run each of these statements outside a transaction", m.concurrentSQL(ctx, i, work))
-				return
-			}
-			builds = m.concurrentSQL(ctx, i, work)
-			if work.isPartitioned {
-				adopt = create
-			}
-		}
-	})
-	if err != nil || builds == nil {
-		return added && err == nil, err
+	var plan indexPlan
+	if err := m.step(ctx, func(ctx context.Context) { plan = m.startIndex(ctx, i) }); err != nil || plan.isSkipped {
+		return false, err
 	}
-	if err = m.runConcurrently(ctx, builds); err == nil && adopt != "" {
-		err = m.step(ctx, func(ctx context.Context) { m.run(ctx, adopt) })
+	if len(plan.concurrently) > 0 {
+		err = m.runConcurrently(ctx, plan.concurrently)
+	}
+	if err == nil && plan.adopt != "" {
+		err = m.step(ctx, func(ctx context.Context) { m.run(ctx, plan.adopt) })
 	}
 	return err == nil, err
 }
 
-func (m *migration) skipIndex(i *schema.Index, reason, remedy string, statements []string) {
+// indexPlan is what remains after startIndex. The zero plan means that the index is finished.
+type indexPlan struct {
+	isSkipped    bool
+	concurrently []string // statements to run outside a transaction
+	adopt        string   // the statement that then joins the partitions' indexes
+}
+
+// startIndex builds a small index in the current transaction, and plans a large one.
+func (m *migration) startIndex(ctx context.Context, i *schema.Index) indexPlan {
+	work, create := m.remainingWork(ctx, i), m.createIndexSQL(ctx, i, m.file.Prices)
+	drops := prefixAll("DROP INDEX ", work.invalid)
+	switch {
+	case work.isDone:
+		return indexPlan{}
+	case !work.isLarge:
+		m.run(ctx, append(drops, create)...)
+		return indexPlan{}
+	case m.dry && m.partitions:
+		m.ran = append(m.ran, fmt.Sprintf("-- index %q can be planned once the partitions exist", i.Name))
+		return indexPlan{isSkipped: true}
+	case m.isHypertable(ctx):
+		return m.skipIndex(i, "TimescaleDB can't build it without blocking inserts",
+			"run this SQL, which blocks inserts into one chunk at a time", append(drops, m.perChunkSQL(ctx, i)))
+	}
+	plan := indexPlan{concurrently: m.concurrentSQL(ctx, i, work)}
+	if obstacle := m.keepSession(ctx); obstacle != "" {
+		return m.skipIndex(i, "migrate can't build it without blocking inserts "+obstacle,
+			"run each of these statements outside a transaction", plan.concurrently)
+	}
+	if work.isPartitioned {
+		plan.adopt = create
+	}
+	return plan
+}
+
+func (m *migration) skipIndex(i *schema.Index, reason, remedy string, statements []string) indexPlan {
 	m.ran = append(m.ran, fmt.Sprintf("-- index %q is skipped", i.Name))
 	m.warn("index %s is skipped, because the table is large and %s. Nodes work without the index. "+
 		"To add it, %s, and then run migrate again:\n%s;", i.Name, reason, remedy, strings.Join(statements, ";\n"))
+	return indexPlan{isSkipped: true}
 }
 
 // createIndexSQL has Atlas write the statement that creates an index on a table. The table's name is qualified if it has a

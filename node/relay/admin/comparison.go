@@ -128,7 +128,7 @@ func (s *State) describePending() string {
 func (c *Comparison) compareSettings(state State, n Network, now time.Time) (err error) {
 	plan := state.Plan(contracts.Goal{Roster: n.Roster, Round: n.Round}, now)
 	action := n.decideMaxAge(state.MaxAge, len(plan.Differences) > 0)
-	if action.changesMaxAge() {
+	if action.appliesGoal() {
 		plan = state.Plan(n.Goal, now)
 	}
 	if c.Calls, err = encodeCalls(plan.Calls...); err != nil {

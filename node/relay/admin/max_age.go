@@ -9,9 +9,10 @@ import (
 type maxAgeAction int
 
 const (
-	setMaxAge      maxAgeAction = iota // the user has chosen it, or there is nothing to change
-	keepMaxAge                         // it differs from the default, but does little harm
+	useMaxAge      maxAgeAction = iota // the user has chosen one, or there is nothing to compare or to change
+	keepMaxAge                         // it is close to the default
 	raiseMaxAge                        // prices would expire before the next one is due
+	raiseAfterward                     // the same, but the roster is more urgent
 	lowerMaxAge                        // it is far too long, but a slow chain may need that, so the user must confirm
 	lowerAfterward                     // the same, but the roster is more urgent
 )
@@ -23,18 +24,23 @@ func (n Network) decideMaxAge(actual time.Duration, rosterDiffers bool) maxAgeAc
 	isTooLong, isTooShort := actual > n.MaxAge+maxAgeTolerance, actual <= n.MaxAge-maxAgeMargin
 	switch {
 	case n.IsMaxAgeChosen || n.MaxAge == 0 || n.MaxAge == actual:
-		return setMaxAge
+		return useMaxAge
 	case isTooLong && rosterDiffers:
 		return lowerAfterward
 	case isTooLong:
 		return lowerMaxAge
-	case isTooShort && !rosterDiffers:
+	case isTooShort && rosterDiffers:
+		return raiseAfterward
+	case isTooShort:
 		return raiseMaxAge
 	}
 	return keepMaxAge
 }
 
-func (a maxAgeAction) changesMaxAge() bool { return a != keepMaxAge && a != lowerAfterward }
+// appliesGoal reports whether the calls give the contract the network's maxAge, instead of keeping its own.
+func (a maxAgeAction) appliesGoal() bool {
+	return a == useMaxAge || a == raiseMaxAge || a == lowerMaxAge
+}
 
 // explainMaxAge tells the user about an action, and how to choose otherwise. standard is the network's default.
 func (c *Comparison) explainMaxAge(action maxAgeAction, standard time.Duration) {
@@ -42,7 +48,7 @@ func (c *Comparison) explainMaxAge(action maxAgeAction, standard time.Duration) 
 		"pass --max-age %ds to lower maxAge to this network's default, or --max-age %[1]ds if the owner chose it"
 	seconds := int64(standard / time.Second)
 	switch action {
-	case keepMaxAge:
+	case keepMaxAge, raiseAfterward:
 		c.addWarning("keeping the contract's maxAge of %d s; if the owner didn't choose it, "+
 			"pass --max-age %ds, the default for this network; --max-age %[1]ds silences this warning", c.MaxAge, seconds)
 	case raiseMaxAge:
