@@ -46,7 +46,7 @@ type Engine struct {
 	load         Load
 	// These decide which pairs the node renews; see renewal.go.
 	lastUnrecorded Round
-	isUnclean      bool
+	mustRenew      bool
 }
 
 // attempt is the node's state for one attempt.

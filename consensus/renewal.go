@@ -14,12 +14,12 @@ import (
 // has a later price. The certificate of 12:00 is outdated: it can't be final for a trade at 12:45. A certificate of 12:30
 // can, because the three know what they have attested to since.
 
-// SetUnrecorded tells a new engine the last round for which the node has no record of its attestations, and whether the
-// node is known to have run before. A first start has unrecorded rounds too, but renews nothing.
-func (e *Engine) SetUnrecorded(last Round, hasRun bool) {
+// SetUnrecorded tells a new engine the last round for which the node has no record of its attestations. mustRenew is whether
+// the node is known to have run in such rounds. A first start has unrecorded rounds too, but renews nothing.
+func (e *Engine) SetUnrecorded(last Round, mustRenew bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.lastUnrecorded, e.isUnclean = last, hasRun
+	e.lastUnrecorded, e.mustRenew = last, mustRenew
 }
 
 // noteOwnHistory looks for this node's observation in an outdated certificate. After the loss of the data directory, that
@@ -27,7 +27,7 @@ func (e *Engine) SetUnrecorded(last Round, hasRun bool) {
 func (e *Engine) noteOwnHistory(c *Certificate) {
 	isOwn := func(o *Observation) bool { return o.Observer == e.self }
 	if c.Round < e.lastUnrecorded && slices.ContainsFunc(c.Observations, isOwn) {
-		e.isUnclean = true
+		e.mustRenew = true
 	}
 }
 
@@ -35,7 +35,7 @@ func (e *Engine) noteOwnHistory(c *Certificate) {
 func (e *Engine) pairsToPropose(t *attempt, observations []*Observation) []price.Pair {
 	pairs, quiet := e.dueAndQuietPairs(t, observations)
 	// If the clock was set back, a new certificate would be outdated too.
-	if !e.isUnclean || t.term.Open || t.Round < e.lastUnrecorded {
+	if !e.mustRenew || t.term.Open || t.Round < e.lastUnrecorded {
 		return pairs
 	}
 	for _, q := range quiet {

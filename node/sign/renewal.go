@@ -23,7 +23,7 @@ func (o *Observer) toRenew(a consensus.Attempt) (pairs []price.Pair) {
 		}
 		witnesses := o.Syncer.Evidence().Witnesses
 		for _, observation := range previous.Observations {
-			// A price doesn't help in an unrecorded round, as with a member that makes no statement.
+			// A price from before the observer's last unrecorded round would itself be outdated. Without a statement, any is.
 			if lastUnrecorded := witnesses[observation.Observer].LastUnrecorded(); a.Round >= lastUnrecorded {
 				pairs = append(pairs, o.lastSignedBefore(lastUnrecorded, observation.Pairs)...)
 			}

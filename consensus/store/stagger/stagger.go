@@ -19,7 +19,8 @@ func Gap(members int, spread time.Duration) time.Duration {
 // Offset returns how long after a multiple of its length a flush window begins.
 //
 // Rounds and the settle period are usually multiples of that length. Without an offset, every price would become
-// due a moment after a flush, and wait for the next one.
+// due a moment after a flush, and wait for the next one. The offset allows for signing, but takes at most a sixth of a
+// short window. With four members and 30 s windows, the gap is 2 s and the offset 5 s.
 func Offset(members int, window time.Duration) time.Duration {
 	gap := Gap(members, window/2)
 	return min(signingTime, window/6).Truncate(gap) + gap/2
