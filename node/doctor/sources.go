@@ -131,7 +131,7 @@ func (e *examination) listResponses(quotes []price.Quote, culprit price.Pair) (o
 		if !q.Price.IsZero() {
 			outcome = "is " + q.Price.String()
 		}
-		fmt.Fprintf(list, "\n%s %s\n  %s", q.Pair, outcome, sources.SourcesOf(q, e.cfg.MaxDeviation).Join("\n  "))
+		fmt.Fprintf(list, "\n%s %s\n  %s", q.Pair, outcome, sources.Describe(q, e.cfg.MaxDeviation).Join("\n  "))
 	}
 	return first.String(), others.String()
 }

@@ -159,7 +159,7 @@ func describeThin(quotes []price.Quote) string {
 		pairs = append(pairs, quotes[i].Pair)
 	}
 	var priced []string
-	for _, answer := range sources.SourcesOf(quotes[0], 0).Answers {
+	for _, answer := range sources.Describe(quotes[0], 0).Answers {
 		if answer.Price != nil {
 			priced = append(priced, answer.Label())
 		}

@@ -64,7 +64,7 @@ type remediable interface {
 
 // newQuoteError explains why q, one of the quotes of a fetch, has no price.
 func newQuoteError(q *price.Quote, quotes []price.Quote, maxDeviation uint64) error {
-	responses := sources.SourcesOf(*q, maxDeviation)
+	responses := sources.Describe(*q, maxDeviation)
 	var failed, remedies []string
 	var noLeg price.Pair
 	var skipped, unlisted bool

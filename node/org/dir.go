@@ -48,10 +48,10 @@ func readFullDir(dir string, now time.Time) (*orgDir, error) {
 		return nil, err
 	}
 	d, err := readDir(dir, now, append(envFiles, composeFile, localScript, mountedRoster)...)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = d.checkFollowsRoster()
 	}
-	return d, d.checkFollowsRoster()
+	return d, err
 }
 
 // checkFollowsRoster fails if the directory starts nodes with the GP_SIGNERS list, because they would miss a change.

@@ -39,7 +39,7 @@ func (h *History) describeSources(attempts []*attempt, only price.Pair) (list []
 	for _, q := range sources.OncePerPair(sources.WithLegs(quotes), func(q price.Quote) price.Pair { return q.Pair }) {
 		q.Pair = sources.PairOf(q.Pair)
 		if !h.isSignedBeforeStart(attempts, q.Pair) {
-			list = append(list, sources.SourcesOf(q, h.policy.MaxDeviation))
+			list = append(list, sources.Describe(q, h.policy.MaxDeviation))
 		}
 	}
 	slices.SortFunc(list, func(a, b sources.PairSources) int { return cmp.Compare(a.Pair, b.Pair) })

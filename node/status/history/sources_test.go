@@ -80,7 +80,7 @@ func TestRoundKeepsSourceResponsesUnchanged(t *testing.T) {
 	policy := consensus.Policy{Pairs: []price.Pair{"BTC-USD", eth}, Interval: time.Minute, MaxDeviation: 10_000}
 	h := newHistory(policy, signing.Address{})
 	h.Fetched(consensus.Attempt{Round: first}, quotes)
-	want := []sources.PairSources{sources.SourcesOf(quotes[0], 10_000), sources.SourcesOf(quotes[1], 10_000)}
+	want := []sources.PairSources{sources.Describe(quotes[0], 10_000), sources.Describe(quotes[1], 10_000)}
 	if got := h.Rounds(nil, history.Query{}, first.Start())[0].Sources; !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, want %+v", got, want)
 	}

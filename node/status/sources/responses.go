@@ -114,8 +114,8 @@ func (p PairSources) isSplit() bool {
 	return !slices.ContainsFunc(p.Answers, func(a SourceAnswer) bool { return a.Price != nil && !a.Far })
 }
 
-// SourcesOf returns the per-source details of a quote. maxDeviation is GP_MAXDEVIATION in ppm.
-func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
+// Describe returns the per-source details of a quote. maxDeviation is GP_MAXDEVIATION in ppm.
+func Describe(q price.Quote, maxDeviation uint64) PairSources {
 	p := PairSources{Pair: q.Pair, Answers: []SourceAnswer{}, Recorded: q.Recorded}
 	if q.Err != nil {
 		p.Error = q.Err.Error()

@@ -22,7 +22,7 @@ func TestSourceIsOutlierOnlyIfMostOthersDisagree(t *testing.T) {
 		"3000 3000 3600 3600": "FFFF", "3000 3300 3600 4000": "FFFF", "3000 3300 3600": "F-F",
 	} {
 		got := ""
-		for _, a := range sources.SourcesOf(quoteOf(t, eth, texts), policy.MaxDeviation).Answers {
+		for _, a := range sources.Describe(quoteOf(t, eth, texts), policy.MaxDeviation).Answers {
 			got += map[bool]string{true: "F", false: "-"}[a.Far]
 		}
 		if got != want {
