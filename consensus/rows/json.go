@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	jsonv2 "github.com/go-json-experiment/json"
@@ -33,6 +34,7 @@ type jsonReader struct {
 	number int    // of that line
 	offset int    // of its unread part
 	size   int    // bytes read for the current value
+	err    error  // from the last Read, which the decoder may report as invalid JSON
 }
 
 // readJSON reads JSON values, starting at the current line. It returns io.EOF at the end of the input.
@@ -66,7 +68,7 @@ func (r *jsonReader) startLine() {
 // further lines before the one in which the decoder gave up.
 func (r *jsonReader) readValue(out *parser) error {
 	first := r.number
-	r.size = 0
+	r.size, r.err = 0, nil
 	r.decoder.Reset(r, lenient) // a decoder can't continue after invalid JSON
 	text, err := r.decoder.ReadValue()
 	if err == nil {
@@ -74,8 +76,8 @@ func (r *jsonReader) readValue(out *parser) error {
 		return out.addObject(first, bytes.Clone(text))
 	}
 	syntax, isInvalid := errors.AsType[*jsontext.SyntacticError](err)
-	if !isInvalid {
-		return errors.Unwrap(err) // the error from Read
+	if !isInvalid || r.err != nil && !errors.Is(r.err, io.EOF) {
+		return cmp.Or(r.err, err)
 	}
 	skipped := parsedObject{line: first, fault: fmt.Errorf("%w in JSON; skipped to the next line", syntax.Err)}
 	r.offset = len(r.line)
@@ -87,13 +89,13 @@ func (r *jsonReader) readValue(out *parser) error {
 
 // Read returns the next part of the current value.
 func (r *jsonReader) Read(p []byte) (int, error) {
-	if r.offset == len(r.line) {
-		if err := r.nextLine(); err != nil {
-			return 0, err
-		}
-	}
 	if r.size > maxText {
-		return 0, fmt.Errorf("line %d: JSON object exceeds 64 MiB; export one row per line", r.number)
+		r.err = fmt.Errorf("line %d: JSON object exceeds 64 MiB; export one row per line", r.number)
+	} else if r.offset == len(r.line) {
+		r.err = r.nextLine()
+	}
+	if r.err != nil {
+		return 0, r.err
 	}
 	n := copy(p[:min(len(p), maxRead)], r.line[r.offset:])
 	r.offset += n

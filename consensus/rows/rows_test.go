@@ -3,6 +3,7 @@ package rows_test
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"reflect"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"testing/synctest"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -222,6 +224,16 @@ func TestIndentationDoesNotMatter(t *testing.T) {
 	flat := regexp.MustCompile(`(?m)^ +`).ReplaceAllString(fixture(t, "same/jq-page.json"), "")
 	if valid, faults := verify(flat); len(valid) != 2 || faults != "" {
 		t.Errorf("got %d valid rows and the errors %q, want 2 and none", len(valid), faults)
+	}
+}
+
+func TestReadErrorInsideAValueEndsTheInput(t *testing.T) {
+	t.Parallel()
+	broken := errors.New("disk error")
+	in := io.MultiReader(strings.NewReader("{\"prices\": [\n{\n"), iotest.ErrReader(broken))
+	err := rows.Read(in, func(e *rows.Entry) error { return fmt.Errorf("got an entry: %w", e.Fault) })
+	if !errors.Is(err, broken) || strings.Contains(err.Error(), "got an entry") {
+		t.Errorf("got %v, want only the error %v", err, broken)
 	}
 }
 
