@@ -75,7 +75,11 @@ func TestJSExampleRejectsTheSameRostersAsTheClients(t *testing.T) {
 		if err := os.WriteFile(path, []byte(c.Roster), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		check := exec.CommandContext(t.Context(), "node", filepath.Join(dir, "check.mjs"), shared.Network, "3", path)
+		minimum := "3"
+		if c.Name == "roster: lower quorum" { // the clients get no minimum, so they follow its quorum=2
+			minimum = "2"
+		}
+		check := exec.CommandContext(t.Context(), "node", filepath.Join(dir, "check.mjs"), shared.Network, minimum, path)
 		check.Stdin = strings.NewReader(c.Row)
 		out, _ := check.Output()
 		verdict, _, _ := strings.Cut(string(out), " ") // empty if the roster is invalid

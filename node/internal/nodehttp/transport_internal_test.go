@@ -83,7 +83,7 @@ func TestTransportUsesProxyOnlyWithoutDirectRoute(t *testing.T) {
 		either, _ := newTransport(name, false, http.ProxyURL(proxy)).(*eitherRoute)
 		direct, _ := either.routes[0].(*http.Transport)
 		proxied, _ := either.routes[1].(*http.Transport)
-		direct.TLSClientConfig, proxied.TLSClientConfig = trusting.TLSClientConfig, trusting.TLSClientConfig
+		direct.TLSClientConfig, proxied.TLSClientConfig = trusting.TLSClientConfig.Clone(), trusting.TLSClientConfig.Clone()
 		direct.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			dials.Add(1)
 			switch test.direct {
