@@ -17,12 +17,6 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// releasedProgram returns the path of the latest release's program, built from git.
-func releasedProgram(t *testing.T) string {
-	t.Helper()
-	return build(t, latest.commit, cluster.ReleaseScript(latest.commit))
-}
-
 // newNetwork returns a bootstrap node and four members with a quorum of three. It starts none of them.
 // Unlike cluster.New, it does not build a program.
 func newNetwork(t *testing.T, program string) *cluster.Cluster {
