@@ -144,7 +144,7 @@ func possibleMedians(v *agreement.Verdict, spare int) []price.Price {
 }
 
 // doubtAboutPrice doubts a member if a failure could move the median away from it. For example, 99.1, 100, 100.9 and
-// 100.9 are all within 1% of their median. Without the 100, the median is 100.9, and the 99.1 no longer agrees.
+// 100.9 are all within 1% of their median. If the member at 100 fails, the median becomes 100.9, which is too far from 99.1.
 func (o *Outlook) doubtAboutPrice(m *members.Member, v *agreement.Verdict, medians []price.Price) string {
 	observed, limit := v.Of(m.Address).Price, o.narrow(v.Limit)
 	if len(medians) == 0 || observed.IsZero() ||

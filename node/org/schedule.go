@@ -55,8 +55,8 @@ type change struct {
 	before, after RosterText
 }
 
-// Schedule validates a change to the roster of any network with the settings cfg, and returns the new roster. joining has
-// the members that o.Add stands for. Schedule reads and writes no file, so the Outcome names none.
+// Schedule validates a change to the roster of any network with the settings cfg, and returns the new roster. joining is
+// the parsed form of o.Add. Schedule does no I/O, so the caller must set Outcome.Files.
 func Schedule(r RosterText, cfg config.Config, o ChangeOptions, joining []Member, now time.Time) (Outcome, RosterText, error) {
 	c := &change{ChangeOptions: o, interval: cfg.FetchPriceInterval, before: r}
 	if err := c.plan(joining, now.UTC()); err != nil {
